@@ -6,6 +6,9 @@ table `gone` was deleted. expected/TABLE.jsonl is the output of `ringctl export 
 
 compat/cluster-7a3df4e.tar.xz holds a cluster of version 10 (4 partitions) with the bucket `settings` and one released
 lock. Its expected.json has the values as Latin-1, the keys that have expired, and the lock's last token.
+
+compat/cluster-2aa870e4.tar.xz holds a cluster of version 11 with three coordinators and three partitions. They were
+killed during transfers between the items of `accounts`, and while a lock had a holder and two waiters.
 """
 
 import base64
@@ -13,11 +16,14 @@ import json
 import subprocess
 import sys
 import unittest
+import urllib.request
+import uuid
 from pathlib import Path
+from typing import Any
 
 sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, run_tests  # noqa: E402
+from cluster import Cluster, await_true, run_tests  # noqa: E402
 
 ARCHIVE = Path(__file__).parent / "cluster-0fd7fb2.tar.xz"
 TABLES = ["blobs", "empty", "orders"]
@@ -72,6 +78,43 @@ class CompatTest(unittest.TestCase):
                 tokens.append(int(cluster.ringctl("lock", expected["lock"], "--", "sh", "-c",
                                                   "echo $RINGLEADER_LOCK_TOKEN").stdout))
                 self.assertGreater(tokens[-1], tokens[-2])
+
+    def test_the_last_release_opens_whole_and_keeps_receipts_only_after_the_raise(self) -> None:
+        def ask(*words: str) -> Any:
+            return json.loads(cluster.ringctl("--output", "json", *words).stdout)
+
+        def put_and_count_receipts() -> float:
+            body = json.dumps({"TableName": "calls", "Item": {"id": {"S": str(uuid.uuid4())}}})
+            headers = {"X-Amz-Target": "DynamoDB_20120810.PutItem", "amz-sdk-invocation-id": "1",
+                       "amz-sdk-request": "attempt=1"}
+            urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                urllib.request.Request(f"http://{gateway}/", body.encode(), headers), timeout=120).close()
+            return sum(cluster.metric(name, "ringleader_receipts") for name in cluster.node_addresses)
+
+        cluster = Cluster(coordinators=3, partitions=0)
+        gateway = cluster.new_address("coordinator-0")
+        cluster.commands["coordinator-0"] += ["--dynamodb-listen", gateway]
+        subprocess.run(["tar", "-xf", ARCHIVE.with_name("cluster-2aa870e4.tar.xz"), "--no-same-owner", "--transform",
+                        r"s,^\./cluster/,./,", "-C", cluster.directory], check=True)
+        expected = json.loads(Path(cluster.directory, "expected.json").read_text())
+        tokens = [expected["last_token"]]
+        with cluster:
+            self.assertEqual((cluster.status()["cluster_version"], len(cluster.partitions())),
+                             (11, expected["partitions"]))
+            cluster.ringctl("table", "create", "calls", "--key", "id:S")
+            put_and_count_receipts()
+            for step in (("health",), ("cluster", "version", "--raise")):
+                self.assertEqual(sum(cluster.metric(name, "ringleader_receipts") for name in cluster.node_addresses), 0)
+                cluster.ringctl(*step)
+                self.assertEqual({each["key"]: each["value"] for each in ask("kv", "entries", "config")["entries"]},
+                                 expected["config"])
+                accounts = cluster.exported("accounts")
+                self.assertEqual((len(accounts), sum(each.get("n", 0) for each in accounts)),
+                                 (expected["accounts"], expected["sum"]))
+                tokens.append(int(cluster.ringctl("lock", expected["lock"], "--", "sh", "-c",
+                                                  "echo $RINGLEADER_LOCK_TOKEN").stdout))
+                self.assertGreater(tokens[-1], tokens[-2])
+            await_true(120, put_and_count_receipts, lambda: "no write leaves a receipt")
 
 
 if __name__ == "__main__":
