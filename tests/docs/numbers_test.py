@@ -23,6 +23,7 @@ ADMISSION = "node/partition/state/admission.h"
 CATALOG = "coordinator/metadata/table_catalog.h"
 EXPRESSION = "model/expression/expression.h"
 METADATA = "coordinator/metadata/metadata.h"
+RECEIPTS = "node/partition/state/receipts/call_receipts.h"
 REQUEST = "client/routing/request_check.h"
 ROUTER = "client/routing/router_options.h"
 SCHEMA = "model/table_schema.h"
@@ -97,7 +98,13 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("not used for {}", "ctl/key_value/lock_table.cc unused_s"),
         ("The queue has {} places", "client/key_value/lock_queue.cc kQueuePlaces"),
     ],
+    "dynamodb.md": [
+        ("holds its outcome, for {}", f"{RECEIPTS} lifetime"),
+        ("keeps receipts in up to {}", f"{RECEIPTS} memory_bytes_max"),
+        ("keeps up to {} of returned items", f"{RECEIPTS} item_bytes_max"),
+    ],
     "guarantees.md": [
+        ("its retries within {}", f"{RECEIPTS} lifetime"),
         ("every key is served within {}. Within {}", "tests/simulation/cluster/cluster_run.cc kServeWithin",
          "tests/simulation/cluster/cluster_run.cc kHealthyWithin"),
         ("any other such fault | {}", "tests/simulation/sick/sick_faults.h item_gap_max"),

@@ -177,6 +177,21 @@ TEST(PartitionTest, ACopyOfAnAttemptThatWasAloneGetsARecord) {
 // Protects a client whose writes were all open at once: when they have their outcomes, the next one
 // says so, and is not refused for results that it lets go of itself. What it does not let go of
 // stays bounded.
+TEST(PartitionTest, ARetryInASessionGetsAReturnedItemOfAnySize) {
+  PartitionWorld world(1, 1);
+  world.CreatePartition(1);
+  world.Call(PutRequest(absl::StrCat(R"({"pk": "a", "sk": 1, "text": ")",
+                                     std::string(2 * kResultItemBytesMax, 'x'), "\"}")));
+  Request update = InSession(Increment("a"), 1);
+  update.mutable_update()->set_return_values(data::v1::RETURN_VALUES_ALL_NEW);
+  const Response first = world.Call(update);
+  ASSERT_GT(first.item().size(), kResultItemBytesMax);
+  world.Call(InSession(Increment("a"), 2));
+  const Response second = world.Call(update);
+  EXPECT_EQ(second.item(), first.item());
+  EXPECT_EQ(second.item_version(), first.item_version());
+}
+
 TEST(PartitionTest, AFullSessionTakesAWriteThatSaysWhatWasAnswered) {
   PartitionWorld world(18, 1);
   world.CreatePartition(1);
