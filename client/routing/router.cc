@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/protocol/timing.h"
+#include "client/protocol/unchecked.h"
 #include "client/routing/incarnation.h"
 #include "client/routing/request_check.h"
 #include "client/routing/router_operation.h"
@@ -234,6 +236,8 @@ void Router::GiveUp(Operation& operation, absl::string_view why) {
   // The followers' refusals alone would suggest that the partition has no leader.
   if (operation.was_leader_unresponsive && operation.last_error == data::v1::ERROR_WRONG_ROUTE)
     absl::StrAppend(&operation.last_message, "; earlier: no answer from the leader");
+  if (operation.has_met_unchecked && !absl::StrContains(operation.last_message, kAwaitsCheck))
+    absl::StrAppend(&operation.last_message, "; earlier: a node ", kAwaitsCheck);
   const std::string waited = absl::StrCat(
       why, " after ", Milliseconds(Now() - operation.began), " ms and ", operation.attempts,
       " attempts", operation.last_message.empty() ? "" : "; last: ", operation.last_message);

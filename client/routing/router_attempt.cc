@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/protocol/transactions.h"
+#include "client/protocol/unchecked.h"
 #include "client/routing/failed_connection.h"
 #include "client/routing/request_key.h"
 #include "client/routing/router.h"
@@ -416,6 +418,7 @@ void Router::Completed(uint64_t number, int attempt, Completion completion) {
 void Router::Answered(Operation& operation, data::v1::Response response) {
   operation.last_error = response.error();
   if (response.error() != data::v1::ERROR_NONE) operation.last_message = response.message();
+  operation.has_met_unchecked |= absl::StrContains(response.message(), kAwaitsCheck);
   switch (response.error()) {
     case data::v1::ERROR_WRONG_ROUTE:
       return WrongRoute(operation, response);
@@ -478,6 +481,7 @@ void Router::NoAnswer(Operation& operation, bool may_have_arrived, absl::string_
   if (may_have_arrived && operation.is_write()) operation.may_have_happened = true;
   operation.last_error = data::v1::ERROR_UNAVAILABLE;
   operation.last_message = std::string(why);
+  operation.has_met_unchecked |= absl::StrContains(why, kAwaitsCheck);
   if (operation.target.is_coordinator) {
     ++coordinator_;
   } else if (operation.target.address == operation.target.leader.address) {

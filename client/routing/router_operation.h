@@ -59,6 +59,7 @@ struct Router::Operation {
   bool is_released = false;        // from HeldRequests, for its next attempt
   bool may_have_happened = false;  // an attempt ended without a definite answer
   bool was_leader_unresponsive = false;
+  bool has_met_unchecked = false;  // a node has answered with kAwaitsCheck
   bool has_failed_detour = false;  // in the last attempt; the coordinators may be gone
   bool has_met_stale_replica = false;
   data::v1::Error last_error = data::v1::ERROR_NONE;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/protocol/unchecked.h"
 #include "common/base/check.h"
 #include "node/execution/evaluate.h"
 #include "serving/activity/activity.h"
@@ -150,6 +151,8 @@ data::v1::Response ReplicaContext::WrongRoute(const ReplicaPointer& replica) con
   const replication::ReplicaView view = replica->view();
   if (!place.admission.disk_fit())
     response.mutable_message()->append(", and its disk is full or stalled");
+  if (!view.is_checked && view.leader.node == 0)
+    response.mutable_message()->append(", and ").append(client::kAwaitsCheck);
   // This replica itself may be about to lead: the sender asks again.
   if (view.leader.node == 0 || view.leader.replica == replica->id()) return response;
   data::v1::RouteHint* hint = response.mutable_route_hint();
