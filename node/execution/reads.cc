@@ -274,7 +274,8 @@ absl::StatusOr<data::v1::Response> ReadPage(const PageRequest& page, const Table
 }
 
 absl::StatusOr<data::v1::Response> ReadItem(const data::v1::Get& get, const TableInfo& table,
-                                            const model::TokenRange& range, Store& store) {
+                                            const model::TokenRange& range, Store& store,
+                                            bool wants_time) {
   std::optional<model::Projection> projection;
   std::string key;
   model::Placeholders placeholders;
@@ -291,7 +292,7 @@ absl::StatusOr<data::v1::Response> ReadItem(const data::v1::Get& get, const Tabl
   };
   if (absl::Status prepared = prepare(); !prepared.ok()) return StatusResponse(prepared);
 
-  ASSIGN_OR_RETURN(data::v1::Response response, ReadWholeItem(key, store));
+  ASSIGN_OR_RETURN(data::v1::Response response, ReadWholeItem(key, store, wants_time));
   if (!projection.has_value() || !response.found()) return response;
   const auto item = model::DecodeItem(response.item());
   if (!item.ok()) return absl::DataLossError(item.status().message());
@@ -313,7 +314,8 @@ absl::StatusOr<std::string> KeyAttributesIn(absl::string_view key, const TableIn
   return KeyItem(key, table);
 }
 
-absl::StatusOr<data::v1::Response> ReadWholeItem(const std::string& key, Store& store) {
+absl::StatusOr<data::v1::Response> ReadWholeItem(const std::string& key, Store& store,
+                                                 bool wants_time) {
   data::v1::Response response;
   const absl::StatusOr<std::string> value = store.Get(key);
   if (absl::IsNotFound(value.status())) return response;
@@ -321,6 +323,7 @@ absl::StatusOr<data::v1::Response> ReadWholeItem(const std::string& key, Store& 
   ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(*value));
   response.set_found(true);
   response.set_item_version(stored.index);
+  if (wants_time) response.set_written_us(stored.time_us);
   response.set_item(stored.item.data(), stored.item.size());
   return response;
 }
@@ -382,7 +385,7 @@ absl::StatusOr<std::string> CollectionOfQuery(const data::v1::Query& query, cons
 
 absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const TableInfo& table,
                                         const model::TokenRange& range, Store& store) {
-  if (request.has_get()) return ReadItem(request.get(), table, range, store);
+  if (request.has_get()) return ReadItem(request.get(), table, range, store, request.wants_time());
   PageRequest page;
   const absl::Status prepared = PreparePage(request, table, range, &page);
   if (!prepared.ok()) return StatusResponse(prepared);

@@ -45,7 +45,8 @@ absl::StatusOr<std::string> CollectionOfQuery(const data::v1::Query& query, cons
                                               const model::TokenRange& range);
 
 // Reads one whole item; `key` as ItemKeyOf returns it.
-absl::StatusOr<data::v1::Response> ReadWholeItem(const std::string& key, Store& store);
+absl::StatusOr<data::v1::Response> ReadWholeItem(const std::string& key, Store& store,
+                                                 bool wants_time = false);
 
 // What a get's key is in the store (model/codec/key_codec.h). Errors as StatusResponse takes them.
 absl::StatusOr<std::string> ItemKeyOf(absl::string_view key, const TableInfo& table,
