@@ -137,19 +137,15 @@ void LockClaim::DecideSoon() {
   if (state_ == State::kWaiting && !is_reading_) After(Duration(0), &LockClaim::Decide);
 }
 
-// This read takes no lease, which the next write of the lock would have to revoke.
 void LockClaim::ReadItem() {
   read_.reset();
   is_reading_ = true;
-  runtime_->connection().ExecuteAll(
-      {client::GetRequest(table_.name(), *LockKey(name_).item(), {})},
-      [self = shared_from_this()](const auto& responses) {
+  ReadTimedItem(*runtime_, table_.name(), name_)
+      .OnReady([self = shared_from_this()](const absl::StatusOr<TimedItem>& read) {
         self->is_reading_ = false;
-        absl::StatusOr<ReadResult> read = client::ReadResultOf(responses.front());
-        if (!read.ok()) return self->NoteItem(self->runtime_->Explain(read.status()));
-        Snapshot item{.version = read->version()};
-        if (read->found) item.items.push_back(std::move(read->item));
-        self->NoteItem(item);
+        if (!read.ok()) return self->NoteItem(read.status());
+        if (!read->snapshot.items.empty()) self->timed_ = *read;
+        self->NoteItem(read->snapshot);
       });
 }
 
@@ -236,7 +232,7 @@ void LockClaim::Compete() {
   if (std::exchange(may_hold_, false)) DecideSoon();
 }
 
-// A missing item is first created as a free lock, whose version then gives the token. Both writes
+// A missing item is first created as a free lock, whose position then gives the token. Both writes
 // are updates, so a user who could not renew the lock is refused before taking it.
 void LockClaim::Take() {
   const client::MapTable* const table =
@@ -246,22 +242,26 @@ void LockClaim::Take() {
                          "a global table cannot hold locks, because each region would grant them; "
                          "use another table"));
   }
-  state_ = State::kTaking;
   ++step_;
   WatchItem(false);
+  const bool creates = seen_->version == ReadVersion();
+  // A watch shows neither the item's position nor the node's time.
+  if (!creates && (!timed_.has_value() ||
+                   (seen_->record.fence == 0 && timed_->snapshot.version != seen_->version)))
+    return ReadItem();
+  state_ = State::kTaking;
   const Instant sent = runtime_->clock().Now();
   const int64_t now_ms = runtime_->clock().WallMicros() / 1000;
-  const bool creates = seen_->version == ReadVersion();
   std::string update = "SET fence = :token, term_ms = :term, renewed_ms = :now, #value = :value";
   WriteOptions options{.names = {{"#value", "value"}}};
   if (creates) {
     options.condition = "attribute_not_exists(fence)";
   } else {
     const LockRecord& old = seen_->record;
-    const uint64_t index = LogIndexOf(seen_->version);
-    token_ = old.fence == 0 && !MUTANT("lock-token-restarts") ? index : old.fence;
+    token_ = old.fence == 0 && !MUTANT("lock-token-restarts") ? timed_->position : old.fence;
     token_ += old.holder && MUTANT("lock-token-repeats") ? 0 : 1;
-    may_remove_ = token_ <= index + 1;
+    if (!MUTANT("lock-token-restarts") && !MUTANT("lock-token-repeats"))
+      token_ = std::max(token_, timed_->LeastToken(sent));
     update += ", holder = :holder, client = :client, since_ms = :now";
     options.values =
         *Attributes{{":holder", id_}, {":client", NameOfClient(runtime_->connection())}}.item();
@@ -389,18 +389,28 @@ Future<absl::Status> LockClaim::Release(milliseconds timeout) {
   });
 }
 
-// A user who may not delete the item still frees the lock.
+// A token that came from the node's clock is ahead of the position from before the acquisition.
 void LockClaim::Free(milliseconds timeout, Callback<WriteResult> done) {
+  if (!options_.remove_on_release || token_ <= timed_->position + 1)
+    return WriteFree(timeout, options_.remove_on_release, std::move(done));
+  ReadTimedItem(*runtime_, table_.name(), name_, timeout)
+      .OnReady([self = shared_from_this(), timeout, reply = std::move(done),
+                keeps_open = runtime_->KeepOpen()](const absl::StatusOr<TimedItem>& read) mutable {
+        self->WriteFree(timeout, read.ok() && self->token_ <= read->position, std::move(reply));
+      });
+}
+
+// A user who may not delete the item still frees the lock.
+void LockClaim::WriteFree(milliseconds timeout, bool removes, Callback<WriteResult> done) {
   const Attributes holder = {{":holder", id_}};
   const WriteOptions options{.condition = kIsHolder, .timeout = timeout};
-  const bool removes = options_.remove_on_release && std::exchange(may_remove_, false);
   (removes ? table_.RemoveAsync(LockKey(name_), "", holder, options)
            : table_.UpdateAsync(LockKey(name_), "REMOVE holder", holder, options))
       .OnReady([self = shared_from_this(), timeout, removes, reply = std::move(done),
                 keeps_open = runtime_->KeepOpen()](const TableHandle::Written& written) mutable {
         if (!removes || KindOf(written.status()) != ErrorKind::kPermissionDenied)
           return reply(written);
-        self->Free(timeout, std::move(reply));
+        self->WriteFree(timeout, /*removes=*/false, std::move(reply));
       });
 }
 

@@ -5,8 +5,8 @@
 //   2. A waiter counts the stored term and the drift from the response in which it first saw a
 //      version, and takes over by compare-and-set on that version. Every renewal changes the
 //      version, so the holder's term has ended by then. The time of day plays no part in this.
-//   3. Each acquisition raises the token. The first token of an item exceeds the log index at which
-//      the item was created, and no item is deleted whose token exceeds the index of its deletion.
+//   3. Each acquisition raises the token. It also rises through a deletion, a restore and a
+//      recovery (lock_tokens.h).
 //   4. Once Remaining() has returned zero to the application, it always does.
 //   5. The queue decides only when a waiter tries. Clients without one are therefore excluded too.
 //
@@ -20,6 +20,7 @@
 #include <string>
 
 #include "client/key_value/lock_queue.h"
+#include "client/key_value/lock_tokens.h"
 #include "client/key_value/mailbox.h"
 #include "common/async/backoff.h"
 #include "ringleader/lock.h"
@@ -73,6 +74,7 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   void Renewed(const absl::Status& status, const Instant& sent);
   Duration RemainingLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Free(std::chrono::milliseconds timeout, Callback<WriteResult> done);
+  void WriteFree(std::chrono::milliseconds timeout, bool removes, Callback<WriteResult> done);
 
   const std::shared_ptr<Runtime> runtime_;
   const TableHandle table_;
@@ -86,7 +88,6 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   // These do not change after the acquisition.
   uint64_t id_ = 0;
   uint64_t token_ = 0;
-  bool may_remove_ = false;  // by invariant 3
 
   State state_ = State::kWaiting;
   uint64_t step_ = 0;  // the number of the only scheduled step that may run
@@ -100,6 +101,7 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   std::optional<absl::Status> read_;
   ErrorKind reported_ = ErrorKind::kNone;  // the latest reason for waiting
   std::optional<Sighting> seen_;
+  std::optional<TimedItem> timed_;              // of the latest ReadItem that has found the item
   std::optional<ReadVersion> overdue_version_;  // the version when `wait_max` had passed
   bool is_renewing_ = false;
   absl::Status renewal_;  // the result of the latest one

@@ -7,6 +7,7 @@
 #include "absl/strings/strip.h"
 #include "client/client_request.h"
 #include "client/key_value/lock_records.h"
+#include "client/key_value/lock_tokens.h"
 #include "client/key_value_runtime.h"
 #include "common/probes/mutants.h"
 #include "ringleader/lock.h"
@@ -98,17 +99,19 @@ bool IsUnusedLockItem(const Item& item, int64_t before_ms) {
 }
 
 // Returns true if it has deleted a lock. A scan has no versions, so the item is read again.
-Future<absl::StatusOr<bool>> PruneLockItem(TableHandle table, std::string name, int64_t before_ms) {
+Future<absl::StatusOr<bool>> PruneLockItem(Runtime* runtime, TableHandle table, std::string name,
+                                           int64_t before_ms) {
   const Attributes key = LockKey(name);
-  auto sent = table.GetVersionedAsync(key);
-  const absl::StatusOr<Versioned<Item>> read = co_await sent;
+  auto sent = ReadTimedItem(*runtime, table.name(), name);
+  const absl::StatusOr<TimedItem> read = co_await sent;
   if (!read.ok()) co_return read.status();
-  if (!read->item.has_value() || !IsUnusedLockItem(*read->item, before_ms)) co_return false;
+  const std::vector<Item>& items = read->snapshot.items;
+  if (items.empty() || !IsUnusedLockItem(items.front(), before_ms)) co_return false;
   // A restored item may have a token that its new log has not reached.
-  const absl::StatusOr<uint64_t> token = Get<uint64_t>(*read->item, "fence");
-  if (token.value_or(0) > LogIndexOf(read->version)) co_return false;
+  const absl::StatusOr<uint64_t> token = Get<uint64_t>(items.front(), "fence");
+  if (token.value_or(0) > read->position) co_return false;
   WriteOptions unchanged;
-  unchanged.if_version = read->version;
+  unchanged.if_version = read->snapshot.version;
   const Attributes no_values;
   auto removal = table.RemoveAsync(key, "", no_values, unchanged);
   const TableHandle::Written removed = co_await removal;
@@ -119,8 +122,8 @@ Future<absl::StatusOr<bool>> PruneLockItem(TableHandle table, std::string name, 
   co_return token.ok();
 }
 
-Future<absl::StatusOr<uint64_t>> PruneLockItems(TableHandle table, ItemRange<Item> items,
-                                                int64_t before_ms) {
+Future<absl::StatusOr<uint64_t>> PruneLockItems(Runtime* runtime, TableHandle table,
+                                                ItemRange<Item> items, int64_t before_ms) {
   uint64_t pruned = 0;
   absl::Status failure;
   while (items.has_more_pages() && failure.ok()) {
@@ -131,7 +134,7 @@ Future<absl::StatusOr<uint64_t>> PruneLockItems(TableHandle table, ItemRange<Ite
     std::vector<Future<absl::StatusOr<bool>>> removals;
     for (const Item& item : *page) {
       if (IsUnusedLockItem(item, before_ms))
-        removals.push_back(PruneLockItem(table, item.Find("name")->string(), before_ms));
+        removals.push_back(PruneLockItem(runtime, table, item.Find("name")->string(), before_ms));
     }
     auto all = WhenAll(std::move(removals));
     const std::vector<absl::StatusOr<bool>> results = co_await all;
@@ -216,7 +219,7 @@ Future<absl::StatusOr<uint64_t>> LockTable::PruneAsync(std::chrono::milliseconds
     return Future<absl::StatusOr<uint64_t>>::Ready(
         MakeError(ErrorKind::kValidation, "the time for which locks were unused is negative"));
   }
-  return key_value::PruneLockItems(table_,
+  return key_value::PruneLockItems(runtime_, table_,
                                    table_.Scan("", {}, {.limit = key_value::kPrunedPageItems}),
                                    runtime_->clock().WallMicros() / 1000 - unused_for.count());
 }

@@ -6,7 +6,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "client/routing/incarnation.h"
 #include "client/table/error_hints.h"
 
 namespace ringleader::key_value {
@@ -34,8 +33,6 @@ std::vector<QueuedWaiter> WaitersIn(const Item& queue) {
   std::ranges::stable_sort(waiters, {}, &QueuedWaiter::ticket);
   return waiters;
 }
-
-uint64_t LogIndexOf(ReadVersion version) { return version.number() & client::kItemVersionMask; }
 
 absl::Status CheckLockName(absl::string_view name) {
   if (name.empty()) return MakeError(ErrorKind::kValidation, "the name is empty");

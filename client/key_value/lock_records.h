@@ -73,9 +73,6 @@ Attributes LockBellKey(uint64_t waiter);
 
 // Returns the waiters of a queue's item by their tickets, without those that are malformed.
 std::vector<QueuedWaiter> WaitersIn(const Item& queue);
-// Returns the log index at which the item was written. A token that starts from it exceeds those
-// of a deleted item, as long as no item is deleted whose token is ahead of its partition's log.
-uint64_t LogIndexOf(ReadVersion version);
 
 absl::Status CheckLockName(absl::string_view name);
 // Adds the names of the lock and its table to an error.

@@ -142,8 +142,8 @@ class LockTable {
                                   const LockBreakOptions& options = {}) const;
 
   // Deletes the items of free locks that were last renewed at least `unused_for` ago, and returns
-  // their number. Tokens keep rising, except that a client before release 0.11 starts a deleted
-  // lock at 1 again. Errors: kUnknownOutcome, some items may have been deleted.
+  // their number. Tokens keep rising, except that a client before release 0.12 starts a deleted
+  // lock lower again. Errors: kUnknownOutcome, some items may have been deleted.
   absl::StatusOr<uint64_t> Prune(std::chrono::milliseconds unused_for) const;
   Future<absl::StatusOr<uint64_t>> PruneAsync(std::chrono::milliseconds unused_for) const;
 
