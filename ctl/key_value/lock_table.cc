@@ -141,7 +141,7 @@ void AddLockTableCommands(CLI::App& app, Context& context) {
   breaking->add_flag("--now", arguments->breaking.now,
                      "Free it at once. Use this only if the old holder has ended");
   add("prune", &PruneLocks,
-      "Delete the items of free locks, and print their number. A client before release 0.11 "
+      "Delete the items of free locks, and print their number. A client before release 0.12 "
       "starts the tokens of a deleted lock again")
       ->add_option("--unused-s", arguments->unused_s,
                    "Keep the locks that were used within this many seconds")
