@@ -9,6 +9,7 @@
 #include "access/table_copies.h"
 #include "common/base/status.h"
 #include "coordinator/auth/cluster_actions.h"
+#include "coordinator/auth/table_visibility.h"
 #include "coordinator/metadata/trigger_methods.h"
 #include "coordinator/service/services.h"
 
@@ -26,7 +27,7 @@ class WrappedCall : public Call {
   const std::shared_ptr<Call> call_;
 };
 
-// A map subscription, which ends when its caller's credentials do.
+// A client's map subscription, which ends when its credentials do.
 class GuardedWatch : public WrappedCall {
  public:
   GuardedWatch(std::shared_ptr<Call> call, std::shared_ptr<access::CallGuard> guard)
@@ -34,7 +35,7 @@ class GuardedWatch : public WrappedCall {
 
   bool Send(std::string message) override {
     const absl::Status status = guard_->Authenticate("").status();
-    if (status.ok()) return call_->Send(std::move(message));
+    if (status.ok()) return call_->Send(WithoutTableSettings(std::move(message)));
     call_->Finish(status);
     return false;
   }
@@ -124,6 +125,8 @@ class AuditedCall : public WrappedCall {
                                  *inspected.mutable_activity());
       response_ = inspected.SerializeAsString();
     }
+    response_ = WithReadableSettings(*event_.caller, authorizer.NowSeconds(), method_,
+                                     std::move(response_));
     Task reply = [call = call_, response = std::move(response_), status]() mutable {
       if (status.ok()) call->Send(std::move(response));
       call->Finish(status);

@@ -5,7 +5,7 @@
 //   access-client relay COORDINATORS FOLDER     the same, without connections to nodes
 //   access-client node|coordinator|gateway ADDRESS FOLDER METHOD [KEY=VALUE...]
 //                                               sends its input as one message with that metadata;
-//                                               prints the answer and exits with the status code
+//                                               prints the first answer and exits with the status
 //
 // The client prints one line for each command on its input: `get TABLE KEY [PROJECTION]`,
 // `query TABLE KEY`, `entries`, `metrics` (with tabs for line breaks), and
@@ -14,6 +14,7 @@
 #include <iostream>
 #include <iterator>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -43,6 +44,23 @@ int PrintExpiredToken(const std::string& folder, const std::string& key_id) {
   return 0;
 }
 
+// Takes the first map of a watch, which never ends by itself.
+class FirstMap : public CallHandler {
+ public:
+  explicit FirstMap(std::promise<absl::StatusOr<std::string>>& answered) : answered_(&answered) {}
+  void OnMessage(std::string message) override { Answer(std::move(message)); }
+  void OnEnd(const absl::Status& status) override {
+    Answer(status.ok() ? absl::UnavailableError("the watch ended without a map") : status);
+  }
+
+ private:
+  void Answer(absl::StatusOr<std::string> answer) {
+    if (answered_ != nullptr) std::exchange(answered_, nullptr)->set_value(std::move(answer));
+  }
+
+  std::promise<absl::StatusOr<std::string>>* answered_;
+};
+
 int MakeRawCall(const std::vector<std::string>& words) {
   const auto identity = TlsIdentity::OpenFolder(PosixFileSystem(), SystemClock(), words.at(3));
   CHECK_OK(identity);
@@ -57,9 +75,14 @@ int MakeRawCall(const std::vector<std::string>& words) {
   std::promise<absl::StatusOr<std::string>> answered;
   const auto executor = SystemThreads().Start("call");
   UnaryClient calls(*network, *executor);
-  calls.Call(words.at(2), words.at(4), std::string(std::istreambuf_iterator<char>(std::cin), {}),
-             options,
-             [&](absl::StatusOr<std::string> answer) { answered.set_value(std::move(answer)); });
+  std::string request(std::istreambuf_iterator<char>(std::cin), {});
+  if (words.at(4).ends_with("Cluster/Watch")) {
+    network->Start(words.at(2), words[4], options, std::make_unique<FirstMap>(answered))
+        ->Send(std::move(request));
+  } else {
+    calls.Call(words.at(2), words[4], std::move(request), options,
+               [&](absl::StatusOr<std::string> answer) { answered.set_value(std::move(answer)); });
+  }
   const absl::StatusOr<std::string> answer = answered.get_future().get();
   std::cout << answer.value_or("");
   return static_cast<int>(answer.status().code());
