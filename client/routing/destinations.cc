@@ -131,15 +131,28 @@ bool Destinations::NoteSilence(const std::string& address, const Channel& channe
   const bool is_silent =
       channel.failures() > 0 || now - std::max(sent, destination.answered) >= kLinkSilentAfter;
   if (&channel != destination.channel.get() || !is_silent) return false;
-  AvoidForReads(address);
-  if (!options_.leaves_nodes_alone) return true;
-  destination.is_left_alone = true;
-  if (std::exchange(destination.is_probed, true)) return true;
-  ProbeDetours(address);
-  // A lone request that waits for a lease looks like a silent link, so the first probe is prompt.
-  const bool is_prompt = destination.silence.IsNew(now) && channel.failures() == 0;
-  ProbeLater(address, is_prompt ? Duration(0) : destination.silence.Next(now));
+  LeaveAlone(address, channel.failures() > 0);
   return true;
+}
+
+void Destinations::AdoptSilence(const std::string& address) {
+  const Duration answered = DestinationOf(address).answered;
+  if (IsLeftAlone(address) || (answered != Duration(0) && now_() - answered < kLinkSilentAfter))
+    return;
+  LeaveAlone(address, /*has_failed=*/false);
+}
+
+void Destinations::LeaveAlone(const std::string& address, bool has_failed) {
+  AvoidForReads(address);
+  if (!options_.leaves_nodes_alone) return;
+  Destination& destination = DestinationOf(address);
+  destination.is_left_alone = true;
+  if (std::exchange(destination.is_probed, true)) return;
+  ProbeDetours(address);
+  const Duration now = now_();
+  // A lone request that waits for a lease looks like a silent link, so the first probe is prompt.
+  const bool is_prompt = destination.silence.IsNew(now) && !has_failed;
+  ProbeLater(address, is_prompt ? Duration(0) : destination.silence.Next(now));
 }
 
 void Destinations::ProbeLater(const std::string& address, Duration pause) {

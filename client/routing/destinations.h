@@ -57,6 +57,8 @@ class Destinations {
   void NoteAnswer(const std::string& address, const Channel& channel);
   // Returns true if the node's own link is silent, and not only this request is slow.
   bool NoteSilence(const std::string& address, const Channel& channel, Duration sent);
+  // Takes the verdict of another router in this process, which has found the node's link silent.
+  void AdoptSilence(const std::string& address);
   // Takes the time of a read that any replica could have served.
   void NoteReadTime(const std::string& address, Duration time);
   void AvoidForReads(const std::string& address);
@@ -95,6 +97,7 @@ class Destinations {
 
   Destination& DestinationOf(const std::string& address);
   uint64_t NodeAt(const std::string& address) const;
+  void LeaveAlone(const std::string& address, bool has_failed);
   void Probe(const std::string& address);
   void ProbeDetours(const std::string& address);
   void ProbeLater(const std::string& address, Duration pause);

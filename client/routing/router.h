@@ -89,6 +89,8 @@ class Router final : public RequestSender {
   void ReportSilenceTo(std::function<void(const std::string&)> suspect) {
     suspect_ = std::move(suspect);
   }
+  // See Destinations::AdoptSilence. On the executor.
+  void AdoptSilence(const std::string& address) { destinations_.AdoptSilence(address); }
 
   void Execute(data::v1::Request request, ResponseCallback done) override {
     ExecuteFor({}, std::move(request), std::move(done));

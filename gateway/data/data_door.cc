@@ -1,6 +1,7 @@
 #include "gateway/data/data_door.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -59,6 +60,33 @@ Response Reserved(uint64_t id) {
   return response;
 }
 
+// SilenceSharer tells all workers of a node that one of them cannot reach. Consecutive requests of
+// a client use different workers, and would otherwise wait for a timeout at each. It runs on the
+// executor of `finder`.
+struct SilenceSharer {
+  // All requests to the node time out together, and one message is enough.
+  static constexpr Duration kPause = std::chrono::milliseconds(500);
+
+  void operator()(const std::string& address) {
+    if (links != nullptr) links->Suspect(address);
+    const Instant now = clock.Now();
+    std::erase_if(shared,
+                  [&](const auto& each) { return WaiterElapsed(each.second, now) >= kPause; });
+    if (!shared.try_emplace(address, now).second) return;
+    for (const auto& each : workers) {
+      if (each.get() == &finder) continue;
+      each->executor().Post(
+          [&router = each->router_for_setup(), address] { router.AdoptSilence(address); });
+    }
+  }
+
+  const std::vector<std::unique_ptr<Worker>>& workers;
+  Worker& finder;
+  gateway::DoorLinks* links;  // may be null
+  Clock& clock;
+  std::map<std::string, Instant> shared = {};
+};
+
 class DoorPath final : public gateway::DataPath {
  public:
   DoorPath(DataDoor& door, Worker& home) : door_(door), home_(home) {}
@@ -102,12 +130,13 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
     caches[number] = worker(number).cached_reads();
   for (const auto& each : workers_) each->ReleaseBeforeWritesIn(caches);
   relay_ = std::make_unique<gateway::NodeRelay>(network, worker(0).executor());
-  if (!options.probes_links) return;
-  links_ = std::make_unique<gateway::DoorLinks>(options.coordinators, options.own_address, network,
-                                                worker(0).executor(), clock, random.Fork());
+  if (options.probes_links) {
+    links_ =
+        std::make_unique<gateway::DoorLinks>(options.coordinators, options.own_address, network,
+                                             worker(0).executor(), clock, random.Fork());
+  }
   for (const auto& each : workers_)
-    each->router_for_setup().ReportSilenceTo(
-        std::bind_front(&gateway::DoorLinks::Suspect, links_.get()));
+    each->router_for_setup().ReportSilenceTo(SilenceSharer{workers_, *each, links_.get(), clock});
 }
 
 // The workers post to each other, so all stop before any is destroyed.

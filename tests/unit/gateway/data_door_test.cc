@@ -258,6 +258,27 @@ TEST_F(DataDoorTest, ANewLeaderIsFoundInside) {
   EXPECT_FALSE(lost.has_route_hint());
 }
 
+TEST_F(DataDoorTest, OnlyOneWorkerWaitsForANodeThatTheGatewayCannotReach) {
+  // Protects: the time without a success does not grow with the number of workers.
+  options_.workers = 4;
+  options_.coordinators = {"detours:7000"};
+  Start(/*with_map=*/false);
+  coordinator::v1::MapUpdate map = cluster_.Map(true);
+  map.set_cluster_version(kClusterVersionNewest);
+  map.clear_coordinators();
+  for (const Door& door : doors_) door.door->ApplyMap(map, [] {});
+  const auto detours = doors_[1].endpoint->Listen("detours:7000", &doors_[1].door->detours());
+  for (simulation::HostId node = 2; node <= FakeCluster::kNodes + 1; ++node)
+    network_.Sicken(50, node, {.is_severed = true});
+  simulation_.RunFor(milliseconds(1500));
+
+  ASSERT_EQ(AskBare(PutOf(1)).error(), data::v1::ERROR_NONE);
+  const Duration began = simulation_.now();
+  for (size_t i = 1; i < options_.workers; ++i)
+    ASSERT_EQ(AskBare(PutOf(1)).error(), data::v1::ERROR_NONE);
+  EXPECT_LT(simulation_.now() - began, options_.attempt_timeout / 2);
+}
+
 TEST_F(DataDoorTest, ThrottlingIsTheCallers) {
   // Protects: a coordinator does not hold what a node refuses, and passes on when to come again.
   Start();
