@@ -49,6 +49,7 @@ absl::StatusOr<bool> ClusterMap::Apply(const MapUpdate& update) {
         absl::StrCat("the coordinator belongs to another cluster: its formation is ",
                      update.formation(), ", this client's is ", formation_));
   }
+  if (update.formation() != formation_) cluster_version_ = 0;
   cluster_version_ = std::max(cluster_version_, update.cluster_version());
   if (update.version() == version_) TakeBarredNodes(update);
   if (update.version() <= version_) return false;

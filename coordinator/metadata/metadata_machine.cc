@@ -44,7 +44,14 @@ absl::StatusOr<std::unique_ptr<MetadataMachine>> MetadataMachine::Open(
 }
 
 absl::Status MetadataMachine::Apply(absl::Span<const Entry> entries) {
-  for (const Entry& entry : entries) RETURN_IF_ERROR(ApplyOne(entry));
+  bool is_lowered = false;
+  for (const Entry& entry : entries) {
+    const uint32_t version = metadata_.cluster_version();
+    RETURN_IF_ERROR(ApplyOne(entry));
+    is_lowered |= metadata_.cluster_version() < version;
+  }
+  // After a recovery, an older build could run the state, but not replay the log that led to it.
+  if (is_lowered) RETURN_IF_ERROR(Flush());
   observer_.OnApplied(std::vector<Entry>(entries.begin(), entries.end()));
   return absl::OkStatus();
 }

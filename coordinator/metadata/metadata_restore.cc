@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "common/process/features.h"
 #include "common/process/recovery_margin.h"
 #include "coordinator/metadata/metadata.h"
 
@@ -27,7 +28,11 @@ v1::MetadataImage MergeForRestore(v1::MetadataImage copy, const v1::MetadataImag
   copy.clear_staged_restore();
   copy.set_version(std::max(copy.version(), current.version()));
   copy.set_revision(std::max(copy.revision(), current.revision()));
-  copy.set_cluster_version(std::max(copy.cluster_version(), current.cluster_version()));
+  // New coordinators form at their newest version, which the nodes may be unable to run.
+  const bool keeps_version = copy.plan().formation() != current.plan().formation() &&
+                             HasFeature(current.cluster_version(), feature::kKeptVersion);
+  if (!keeps_version)
+    copy.set_cluster_version(std::max(copy.cluster_version(), current.cluster_version()));
   copy.set_job_revision(std::max(copy.job_revision(), current.job_revision()) +
                         kSkippedRecordVersions);
   if (const uint64_t access = std::max(copy.access().version(), current.access().version()))

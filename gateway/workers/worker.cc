@@ -70,7 +70,9 @@ void Worker::ApplyMap(std::shared_ptr<const coordinator::v1::MapUpdate> update,
       LogError("the map of this gateway: ", applied.status().ToString());
       if (!update->complete()) on_misfit();
     }
-    cluster_version_ = std::max({cluster_version_.load(), update->cluster_version(), 1U});
+    // A recovery of the coordinators replaces their empty cluster with one that may be older.
+    const uint32_t known = formation_ == router_->map().formation() ? cluster_version_.load() : 0;
+    cluster_version_ = std::max({known, update->cluster_version(), 1U});
     formation_ = router_->map().formation();
     serves_ = router_->map().routable() && versions_.Holds(cluster_version_);
   });

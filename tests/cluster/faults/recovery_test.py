@@ -11,7 +11,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import ROOT, Cluster, await_true, run_tests  # noqa: E402
+from cluster import BIN, ROOT, Cluster, await_true, run_tests  # noqa: E402
 
 
 def runbook(heading):
@@ -159,6 +159,27 @@ class LostMetadataTest(unittest.TestCase):
             cluster.start("node-0")
             await_true(60, lambda: "old copy" in refusal(cluster, "table", "list"),
                        lambda: cluster.log("coordinator-0"))
+
+    def test_a_restore_keeps_the_cluster_version(self):
+        _, execute, _ = runbook("All coordinators are lost")
+        cluster = Cluster(nodes=1, replicas=1, partitions=1)
+        newest = cluster.commands["coordinator-0"]
+        cluster.commands["coordinator-0"] = ["env", "RINGLEADER_CLAIMED_VERSIONS=1-10",
+                                             f"{BIN}/claimed/ring-coordinator", *newest[1:]]
+        with cluster:
+            create(cluster, 1)
+            older, cluster.commands["coordinator-0"] = cluster.commands["coordinator-0"], newest
+            cluster.kill("coordinator-0")
+            shutil.rmtree(f"{cluster.directory}/coordinator-0")
+            start_without_metadata(cluster, ["coordinator-0"])
+            await_plan(cluster, execute, "The metadata is restored")
+            self.assertEqual(cluster.status()["cluster_version"], 10)
+            # The older build can still take over.
+            cluster.kill("coordinator-0")
+            cluster.commands["coordinator-0"] = older
+            cluster.start("coordinator-0")
+            cluster.await_health(60)
+            self.assertEqual(len(cluster.exported("things")), 1)
 
     def test_a_node_of_another_cluster_does_not_stop_a_healthy_one(self):
         with Cluster(nodes=1, replicas=1, partitions=1) as cluster, Cluster(nodes=1, replicas=1, partitions=1) as other:
