@@ -5,23 +5,27 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/protocol/unchecked.h"
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/net/cluster_mark.h"
+#include "common/net/unary_server.h"
 #include "common/process/features.h"
 #include "model/item_codec.h"
 #include "node/lease/kept_blocks.h"
 #include "node/membership/traffic_reporter.h"
 #include "node/service/stream_watch_service.h"
 #include "replication/raft/configuration.h"
+#include "ringleader/node/v1/contact.pb.h"
 
 namespace ringleader {
 namespace {
 
 constexpr absl::string_view kReplicationPrefix = "/ringleader.replication.";
+constexpr absl::string_view kIdentityMethod = "/ringleader.node.v1.Identity/Describe";
 // A replica that has found no leader in this time no longer delays readiness: its quorum may need a
 // node that is started only after this one is ready.
 constexpr Duration kLeaderWaitMax = std::chrono::seconds(10);
@@ -52,6 +56,11 @@ std::map<replication::GroupId, std::string> UnopenedCauses(const replication::Ru
 
 class Node::Gate : public Service {
  public:
+  Gate(Executor& executor, uint64_t incarnation, uint64_t process) : executor_(executor) {
+    identity_.set_incarnation(incarnation);
+    identity_.set_process(process);
+  }
+
   void Open(uint64_t formation, DataService* data, CacheService* cache,
             replication::Transport* transport, Service* audit_trail, Service* inspector,
             Service* merger, Service* contact, std::unique_ptr<Service> stream_watch) {
@@ -72,18 +81,26 @@ class Node::Gate : public Service {
   }
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override {
+    if (incoming.method == kIdentityMethod) {
+      return ServeUnary<node::v1::IdentityRequest, node::v1::IdentityResponse>(
+          executor_, incoming.call, [this](const auto&, const auto& done) { done(identity_); });
+    }
     ServiceRouter* router = nullptr;
     {
       MutexLock lock(mutex_);
       router = router_.get();
     }
-    if (router == nullptr)
-      return absl::UnavailableError("this node has not registered with a coordinator yet");
+    if (router == nullptr) {
+      return absl::UnavailableError(
+          absl::StrCat("this node has not registered yet, and ", client::kAwaitsCheck));
+    }
     RETURN_IF_ERROR(CheckClusterMark(incoming, formation_));
     return router->Accept(incoming);
   }
 
  private:
+  Executor& executor_;
+  node::v1::IdentityResponse identity_;
   uint64_t formation_ = 0;  // set before `router_`
   std::unique_ptr<Service> stream_watch_;
   Mutex mutex_;
@@ -136,10 +153,13 @@ absl::Status Node::Open() {
   }
   registry_.SetClusterVersion(version);
   kept_metadata_ = std::make_unique<KeptMetadata>(files, options_.data);
+  has_stored_address_ = IsStoredAddress(files, options_.data, options_.advertise);
+  if (!has_stored_address_) kept_metadata_->DistrustCoordinators();
   AnnounceCoordinators();
-  gate_ = std::make_unique<Gate>();
-  ASSIGN_OR_RETURN(listener_, seams_.network.Listen(options_.listen, gate_.get()));
+  process_ = random_.Next() | 1;
   executor_ = seams_.threads.Start("node");
+  gate_ = std::make_unique<Gate>(*executor_, identity_.incarnation, process_);
+  ASSIGN_OR_RETURN(listener_, seams_.network.Listen(options_.listen, gate_.get()));
   budgets_.reset(
       new StorageBudgets{.memtables = MemtableBudget(options_.memtable_bytes),
                          .tables = OpenTables(options_.open_tables_bytes, options_.open_tables_max),
@@ -213,12 +233,13 @@ absl::Status Node::OpenRuntime() {
   options.node = identity_.node;
   options.directory = options_.data;
   options.alone_since = alone_since_;
+  options.needs_checks = true;
   options.on_fatal = options_.on_fatal;
   options.history_free_bytes_min = 2 * options_.free_bytes_min;
   ASSIGN_OR_RETURN(runtime_,
                    replication::Runtime::Open(options, seams_, *factory_, random_.Fork()));
   for (const auto& replica : runtime_->Replicas()) catching_up_.insert(replica->group());
-  saved_peers_ = peers_ = LoadPeers(seams_.file_system, options_.data);
+  if (has_stored_address_) saved_peers_ = peers_ = LoadPeers(seams_.file_system, options_.data);
   FindPeers();
   if (options_.probes_links) {
     links_ = std::make_unique<PeerLinks>(identity_.node, seams_.network, runtime_->transport(),
@@ -298,7 +319,11 @@ AgentHost Node::MakeHost() {
     ever_heard_ = true;
     coordinators_heard_ = seams_.clock.Now();
   };
-  return {.introduce = [this] { return Introduce(); },
+  return {.introduce =
+              [this] {
+                if (guard_ != nullptr) guard_->BeginCheck();
+                return Introduce();
+              },
           .registered =
               [this, heard](const coordinator::v1::RegisterResponse& response) {
                 heard();
@@ -328,7 +353,8 @@ AgentHost Node::MakeHost() {
                   options_.on_fatal(banned);
               },
           .sending = [this](uint64_t sequence) { background_.time.NoteReport(sequence); },
-          .copy = [this] { return &kept_metadata_->copy(); }};
+          .copy = [this] { return &kept_metadata_->copy(); },
+          .coordinators = [this] { return kept_metadata_->coordinators(); }};
 }
 
 void Node::Maintain() {
@@ -344,6 +370,8 @@ void Node::Maintain() {
   processor_.Maintain(now, *runtime_);
   cache_->Maintain();
   guard_->Maintain();
+  if (agent_ != nullptr && guard_->TakeSuspension())
+    agent_->RegisterAgain("this node was suspended");
   if (agent_ != nullptr) contact_->Maintain(agent_->ContactLasted());
   if (links_ != nullptr) contact_->YieldTo(links_->MajorityWithSmallPackets());
   OpenGateIfAllowed();

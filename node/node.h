@@ -3,6 +3,7 @@
 //
 //   data directory
 //     lock, identity         whose this is (identity.h)
+//     peers, address         where the other nodes and this one were (peers.h)
 //     scrub-position         scrub.h
 //     plans/                 token ranges of replicas made by plans (partition_factory.h)
 //     log/, groups/, outgoing/   replication/runtime/runtime.h

@@ -51,6 +51,7 @@ coordinator::v1::RegisterRequest Node::Introduce() const {
   request.set_incarnation(identity_.incarnation);
   request.set_formation(identity_.formation);
   request.set_address(options_.advertise);
+  request.set_process(process_);
   request.set_zone(options_.zone);
   request.set_unencrypted(options_.lacks_master_keys);
   request.set_admin_address(options_.admin_address);
@@ -252,8 +253,7 @@ coordinator::v1::NodeReport Node::Report() {
 }
 
 void Node::AnnounceCoordinators() const {
-  const auto& learned = kept_metadata_->copy().coordinators();
-  if (options_.on_coordinators) options_.on_coordinators({learned.begin(), learned.end()});
+  if (options_.on_coordinators) options_.on_coordinators(kept_metadata_->coordinators());
 }
 
 void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
@@ -266,6 +266,7 @@ void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
   if (orders.has_copy()) {
     kept_metadata_->Take(orders.copy());
     AnnounceCoordinators();
+    if (map_version_ != 0) StoreAddresses();
   }
   kept_metadata_->TakeChanges(orders.copy_changes());
   if (orders.has_expiry_limits()) {
@@ -419,13 +420,20 @@ void Node::TakeMap(const coordinator::v1::MapUpdate& update) {
     peers_[node.id()] = node.address();
   }
   FindPeers();
-  if (peers_ == saved_peers_) return;
-  const absl::Status saved = SavePeers(seams_.file_system, options_.data, peers_);
-  if (saved.ok()) {
-    saved_peers_ = peers_;
-  } else {  // with the next update again
-    LogWarning("the next start won't know its peers: ", saved.ToString());
+  StoreAddresses();
+}
+
+// The node's own address comes last, because it vouches for the others. After a failure, the next
+// update of the map tries again.
+void Node::StoreAddresses() {
+  absl::Status saved;
+  if (peers_ != saved_peers_) saved = SavePeers(seams_.file_system, options_.data, peers_);
+  if (saved.ok()) saved_peers_ = peers_;
+  if (saved.ok() && !has_stored_address_ && kept_metadata_->is_trusted()) {
+    saved = SaveOwnAddress(seams_.file_system, options_.data, options_.advertise);
+    has_stored_address_ = saved.ok();
   }
+  if (!saved.ok()) LogWarning("the next start won't know its peers: ", saved.ToString());
 }
 
 void Node::FindPeers() {

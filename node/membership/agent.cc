@@ -84,10 +84,8 @@ std::shared_ptr<Call> Agent::Open(absl::string_view method, Duration timeout, Ev
 
 std::string Agent::NextCoordinator() {
   std::vector<std::string> known = options_.coordinators;
-  if (const coordinator::v1::MetadataCopy* const copy = host_.copy()) {
-    for (const std::string& learned : copy->coordinators()) {
-      if (std::find(known.begin(), known.end(), learned) == known.end()) known.push_back(learned);
-    }
+  for (const std::string& learned : host_.coordinators()) {
+    if (std::find(known.begin(), known.end(), learned) == known.end()) known.push_back(learned);
   }
   if (!failed_addresses_.empty() &&
       known[next_coordinator_ % known.size()] == failed_addresses_.back())

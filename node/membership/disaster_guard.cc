@@ -26,19 +26,33 @@ DisasterGuard::DisasterGuard(replication::Runtime& runtime, const Clock& clock, 
   for (const auto& replica : runtime_.Replicas()) leaderless_[replica->group()] = std::nullopt;
 }
 
-// The counter is raised only after the ban is durable, so a crash in between repeats the verdict.
+bool DisasterGuard::TakeSuspension() {
+  if (asked_at_ == runtime_.suspensions() || is_asking_again_) return false;
+  return is_asking_again_ = true;
+}
+
+void DisasterGuard::BeginCheck() {
+  asked_at_ = runtime_.suspensions();
+  is_asking_again_ = false;
+}
+
+// Every registration compares the counters, because a restored image of the memory may show no gap
+// in its clocks, but always loses its connections. The counter is raised only after the ban is
+// durable, so a crash in between repeats the verdict.
 absl::Status DisasterGuard::Registered(uint64_t remembered_progress) {
-  if (is_checked_) return absl::OkStatus();
-  const std::optional<uint64_t>& stored = runtime_.progress().counter_at_start();
-  if (stored.has_value() && *stored < remembered_progress) {
-    LogError("this data directory is an older copy: its progress counter is ", *stored,
+  const bool is_first = !checked_at_.has_value();
+  const uint64_t own = std::max(runtime_.progress().counter(), progress_min_);
+  const bool is_known = !is_first || runtime_.progress().counter_at_start().has_value();
+  if (is_known && own < remembered_progress) {
+    LogError("this node runs from an older copy: its progress counter is ", own,
              ", and the node has reported ", remembered_progress,
              " before. Its replicas do not vote and are refilled from their peers");
     RETURN_IF_ERROR(runtime_.MarkAllOutdated());
     has_banned_ = true;
   }
-  is_checked_ = true;
-  runtime_.RaiseProgress(remembered_progress);
+  checked_at_ = asked_at_;
+  progress_min_ = std::max(own, remembered_progress);
+  if (is_first || own < remembered_progress) runtime_.RaiseProgress(remembered_progress);
   return absl::OkStatus();
 }
 
@@ -52,12 +66,14 @@ absl::Status DisasterGuard::DeclaredLost() {
 
 bool DisasterGuard::MayServe() {
   const bool are_closed = !has_banned_ || runtime_.CloseOutdated();
-  if (serves_ || !are_closed) return serves_;
-  if (!is_checked_ && WaiterElapsed(opened_, clock_.Now()) < check_wait_) return false;
-  if (!is_checked_ && check_wait_ > Duration(0)) {
+  if (!are_closed) return serves_;
+  if (std::exchange(confirmed_at_, checked_at_) != checked_at_) runtime_.Confirm(*checked_at_);
+  if (serves_) return true;
+  if (!checked_at_.has_value()) {
+    if (WaiterElapsed(opened_, clock_.Now()) < check_wait_) return false;
     LogWarning(
-        "no coordinator has confirmed that this data directory is current; the node serves without "
-        "that check");
+        "no coordinator has confirmed that this data directory is current. Its replicas follow "
+        "their leaders, and vote once a coordinator or their leader has confirmed them");
   }
   serves_ = true;
   return true;
@@ -116,6 +132,14 @@ void DisasterGuard::AddMissing(std::vector<std::string>* missing) const {
   if (!serves_) {
     missing->push_back(
         "The node waits for a coordinator to confirm that its data directory is current.");
+    return;
+  }
+  const auto is_unchecked = [](const auto& replica) { return !replica->view().is_checked; };
+  if (const auto count = std::ranges::count_if(runtime_.Replicas(), is_unchecked); count > 0) {
+    missing->push_back(
+        absl::StrCat(count,
+                     " of its replicas neither vote nor lead until a coordinator or their leader "
+                     "has confirmed that their data is current. Start the coordinators."));
     return;
   }
   const auto is_overdue = [now = clock_.Now()](const auto& replica) {

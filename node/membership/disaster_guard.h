@@ -26,14 +26,15 @@ class DisasterGuard {
                 Duration lease_term);
 
   // Must be called before each request to register.
-  void BeginCheck() { asked_at_ = runtime_.suspensions(); }
+  void BeginCheck();
   // Returns true once if the process was suspended since then. The node must then register again.
   bool TakeSuspension();
   // Compares the progress that the coordinators remember with the directory's. An error means that
   // the directory is outdated and the ban could not be stored.
   absl::Status Registered(uint64_t remembered_progress);
   absl::Status DeclaredLost();
-  // Returns true once peers and clients may reach the node's replicas.
+  // Returns true once peers and clients may reach the node's replicas. It also passes the result
+  // of a check on to them, so it must be called several times a second.
   bool MayServe();
   // Must be called several times a second.
   void Maintain();
@@ -50,7 +51,7 @@ class DisasterGuard {
   const Duration check_wait_;
   const Duration lease_term_;
   const Instant opened_;
-  bool is_checked_ = false;  // at some time in this process
+  bool is_asking_again_ = false;
   // These three hold values of Runtime::suspensions.
   uint64_t asked_at_ = 0;
   std::optional<uint64_t> checked_at_;

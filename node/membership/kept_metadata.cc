@@ -71,8 +71,15 @@ absl::Status KeptMetadata::Append(const std::string& records) {
   return changes_->Sync();
 }
 
+std::vector<std::string> KeptMetadata::coordinators() const {
+  if (distrusts_coordinators_) return {};
+  return {copy_.coordinators().begin(), copy_.coordinators().end()};
+}
+
 void KeptMetadata::Take(const coordinator::v1::MetadataCopy& copy) {
-  if (copy.stamp().revision() <= copy_.stamp().revision()) return;
+  if (copy.stamp().revision() < copy_.stamp().revision()) return;
+  const bool was_distrusted = std::exchange(distrusts_coordinators_, false);
+  if (copy.stamp().revision() == copy_.stamp().revision() && !was_distrusted) return;
   copy_ = copy;
   StoreWhole();
 }

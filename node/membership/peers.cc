@@ -13,6 +13,7 @@ namespace {
 
 constexpr absl::string_view kPeersMagic = "ringleader-peers 1";
 constexpr absl::string_view kPeersFile = "peers";
+constexpr absl::string_view kAddressFile = "address";
 constexpr uint64_t kPeersBytesMax = 1 << 20;
 
 }  // namespace
@@ -51,6 +52,21 @@ PeerAddresses LoadPeers(FileSystem& file_system, absl::string_view directory) {
 absl::Status SavePeers(FileSystem& file_system, absl::string_view directory,
                        const PeerAddresses& peers) {
   return ReplaceFile(file_system, JoinPath(directory, kPeersFile), EncodePeers(peers));
+}
+
+std::string EncodeOwnAddress(absl::string_view address) {
+  return AddChecksumLine(absl::StrCat("ringleader-address 1\naddress ", address, "\n"));
+}
+
+bool IsStoredAddress(FileSystem& file_system, absl::string_view directory,
+                     absl::string_view address) {
+  const auto text = ReadFile(file_system, JoinPath(directory, kAddressFile), kPeersBytesMax);
+  return text.ok() && *text == EncodeOwnAddress(address);
+}
+
+absl::Status SaveOwnAddress(FileSystem& file_system, absl::string_view directory,
+                            absl::string_view address) {
+  return ReplaceFile(file_system, JoinPath(directory, kAddressFile), EncodeOwnAddress(address));
 }
 
 }  // namespace ringleader

@@ -56,7 +56,7 @@ class TrafficReporter {
   }
 
   const std::string& ChooseCoordinator() {
-    const auto& learned = sources_.metadata.copy().coordinators();
+    const std::vector<std::string> learned = sources_.metadata.coordinators();
     if (!learned.empty()) sources_.coordinators.assign(learned.begin(), learned.end());
     return sources_.coordinators[failures_ % sources_.coordinators.size()];
   }

@@ -89,7 +89,7 @@ Core::Core(const CoreOptions& options, RecoveredState recovered, Random random)
 void Core::Step(Message message) {
   const bool for_us = message.group == group_ && message.to == self_;
   if (!for_us || message.from == 0 || message.from == self_ || message.term == 0) return;
-  if (message.witness) return;
+  if (message.witness || (check_.has_value() && !StepUnchecked(message))) return;
   if (AsksForVote(message) && Silent() && message.term >= hard_state_.term) {
     heard_in_silence_ = std::move(message);
     return;
@@ -204,6 +204,7 @@ void Core::StepKind(Message& message) {
 }
 
 void Core::Tick() {
+  TickCheck();
   TickSilence();
   if (apply_fetch_retry_) apply_fetch_pending_ = apply_fetch_retry_ = false;
   if (role_ == Role::kLeader) {

@@ -24,7 +24,7 @@ void Core::TickElection() {
   }
   ResetElectionTimer(role_);
   leader_ = 0;
-  if (Silent()) return;
+  if (Silent() || !is_checked()) return;
   if (promise_ != LogPosition{} && !MUTANT("stands-below-promise")) {
     if (doubt_rest_ > 0) {
       --doubt_rest_;
@@ -98,7 +98,7 @@ bool Core::Electable() const {
 // A replica that lost what it acknowledged may not stand: it could win over peers that hold less
 // than it once promised to hold.
 bool Core::Promotable() const {
-  return Electable() && usable_ && abstain_ticks_ == 0 &&
+  return Electable() && is_checked() && usable_ && abstain_ticks_ == 0 &&
          (promise_ == LogPosition{} || MUTANT("stands-below-promise"));
 }
 

@@ -126,8 +126,9 @@ void Core::AcknowledgeAppend(bool always) {
 void Core::StepHeartbeat(const Message& message) {
   HearLeader(message.from);
   // The leader never names more than this replica acknowledged in this term; less may be left if
-  // its log was damaged since.
-  CommitTo(std::min(message.commit, log_.last().index));
+  // its log was damaged since. The log of an older copy may end with entries that were replaced.
+  if (is_checked() || log_.last().term == message.term)
+    CommitTo(std::min(message.commit, log_.last().index));
   Message answer = NewMessage(MessageKind::kHeartbeatAnswer, message.from);
   answer.round = message.round;
   answer.lost = Empty() && !MUTANT("wiped-voter-returns");

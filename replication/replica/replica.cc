@@ -196,6 +196,14 @@ void Replica::Unreachable(NodeId node) {
   Turn();
 }
 
+void Replica::SetChecked(bool is_checked) {
+  if (closed_) return;
+  core_.SetChecked(is_checked);
+  Turn();
+  UpdateView();
+  CampaignIfAlone();
+}
+
 void Replica::CampaignIfAlone() {
   const Configuration& configuration = core_.configuration();
   if (closed_ || configuration.joint() || configuration.voters.size() != 1 ||
@@ -536,6 +544,7 @@ void Replica::NoteCaughtUp() {
   MutexLock lock(view_mutex_);
   view_.caught_up = std::move(caught_up);
   view_.has_caught_up = catch_up_.is_done();
+  view_.is_checked = core_.is_checked();
 }
 
 bool Replica::ApplierStands(const Instant& now) const {

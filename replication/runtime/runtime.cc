@@ -64,11 +64,12 @@ ReplicaPlace Runtime::PlaceOf(GroupId group) {
 }
 
 void Runtime::SetRunning(GroupId group, std::shared_ptr<Replica> replica) {
-  auto& replicas = workers_[WorkerOf(group)].replicas;
+  Worker& worker = workers_[WorkerOf(group)];
   if (replica == nullptr) {
-    replicas.erase(group);
+    worker.replicas.erase(group);
   } else {
-    replicas[group] = std::move(replica);
+    worker.replicas[group] = replica;
+    if (!worker.is_checked) replica->SetChecked(false);
   }
 }
 
@@ -114,6 +115,7 @@ void Runtime::Tick(size_t number) {
     return;
   }
   worker.last_tick = now;
+  DetectSuspension(worker);
   DivideBuffers(worker);
   for (const auto& [group, replica] : worker.replicas) replica->Tick(now);
   transport_->Flush();
@@ -167,7 +169,8 @@ void Runtime::SaveProgress() {
     const absl::StatusOr<Term> term = log_->TermAt(replica->group(), applied);
     if (term.ok()) committed[replica->group()] = {*term, applied};
   }
-  progress_->Save(committed, progress_min_).IgnoreError();
+  const bool is_checked = !options_.needs_checks || confirmed_suspensions_ == suspensions_;
+  progress_->Save(committed, progress_min_, is_checked).IgnoreError();
 }
 
 void Runtime::RaiseProgress(uint64_t counter) {

@@ -42,6 +42,7 @@ void Runtime::OnFrame(const Sender& sender, Lane lane,
 }
 
 void Runtime::Deliver(size_t worker, NodeId from, std::vector<Message> messages) {
+  DetectSuspension(workers_[worker]);
   for (Message& message : messages) {
     const auto found = workers_[worker].replicas.find(message.group);
     if (found != workers_[worker].replicas.end() && found->second->id() == message.to) {

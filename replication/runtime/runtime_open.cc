@@ -73,7 +73,7 @@ absl::Status Runtime::OpenAll(Random random) {
 
   for (auto& executor :
        StartPool(seams_.threads, "raft-", options_.workers, TurnPolicy::kNeverBlocks))
-    workers_.push_back({std::move(executor), {}, {}});
+    workers_.push_back({.executor = std::move(executor), .is_checked = !options_.needs_checks});
   appliers_ = StartPool(seams_.threads, "apply-", options_.appliers, TurnPolicy::kMayBlock);
   files_ = seams_.threads.Start("files");
   file_system.CreateDirectory(outgoing).IgnoreError();  // without it there is no record

@@ -262,6 +262,18 @@ TEST(IdentityTest, ClusterVersion) {
   }
 }
 
+// Protects the original of a copied node: stored addresses count only at the node's own one.
+TEST(PeersTest, OwnAddress) {
+  EXPECT_EQ(EncodeOwnAddress("node-1:7100"),
+            "ringleader-address 1\naddress node-1:7100\ncrc32c 0f081071\n");
+  SimulatedFileSystem disk(1);
+  CHECK_OK(CreateDirectories(disk, "/data"));
+  EXPECT_FALSE(IsStoredAddress(disk, "/data", "node-1:7100"));
+  ASSERT_TRUE(SaveOwnAddress(disk, "/data", "node-1:7100").ok());
+  EXPECT_TRUE(IsStoredAddress(disk, "/data", "node-1:7100"));
+  EXPECT_FALSE(IsStoredAddress(disk, "/data", "node-1:7101"));
+}
+
 // Protects a start without coordinators from what is left of a file: its peers, or none.
 TEST(PeersTest, FormatAndDamage) {
   const PeerAddresses peers = {{2, "10.0.0.2:7100"}, {11, "node-11:7100"}};
