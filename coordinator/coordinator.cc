@@ -141,6 +141,10 @@ void Coordinator::OpenControl() {
   sizes_ = std::make_unique<SizeChanges>(*director_, *formation_, options_.is_temporary);
   lost_ = std::make_unique<LostMetadata>(*director_, *formation_, seams_.clock, director.copy_keys,
                                          options_.balancer.alive_timeout / 2);
+  relocation_ = std::make_unique<Relocation>(
+      *director_, *formation_, seams_.clock,
+      options_.canonical_directory.empty() ? options_.directory : options_.canonical_directory,
+      [this](const absl::Status& status) { Fail(status); });
 }
 
 absl::Status Coordinator::Open() {
@@ -359,6 +363,7 @@ void Coordinator::Tick() {
   if (replica != nullptr && replica->id() < identity().replica()) {
     runtime_->DestroyReplica(kMetadataGroup, replica->id(), [](const absl::Status&) {});
   }
+  relocation_->Maintain();
   if (const absl::Status member = FollowMembers(); !member.ok()) return Fail(member);
   FoundCluster();
   WarnOfUnusedOptions();
@@ -369,9 +374,10 @@ void Coordinator::Tick() {
   // Followers ask too. They learn the verdict, a detour to the leader, and whether they were
   // removed or a recovery has given them up.
   const bool asks = !store_->leads() || store_->metadata().formed();
-  const bool seeks_detour = director_->IsStale() && director_->DetourAddress().empty();
+  const bool seeks_peer =
+      !store_->is_settled() || (director_->IsStale() && director_->DetourAddress().empty());
   if (ticks_ % kPingTicks == 0) gateway_service_->FollowLeader();
-  if (ticks_++ % (seeks_detour ? kDetourPingTicks : kPingTicks) == 0 && asks) PingCoordinators();
+  if (ticks_++ % (seeks_peer ? kDetourPingTicks : kPingTicks) == 0 && asks) PingCoordinators();
   control_->PostAfter(kTickPeriod, [this] { Tick(); });
 }
 
@@ -424,7 +430,7 @@ void Coordinator::PingCoordinators() {
   const auto replica = store_->replica();
   const bool votes =
       replica != nullptr && replication::IsVoter(replica->view().configuration, replica->id());
-  if (!store_->leads() && (store_->leader() == 0 || !votes))
+  if (!store_->is_settled() || (!store_->leads() && (store_->leader() == 0 || !votes)))
     addresses.insert(options_.addresses.begin(), options_.addresses.end());
   addresses.erase(members().own_address());
   for (const std::string& address : addresses) {
@@ -446,6 +452,7 @@ void Coordinator::Pinged(const v1::HelloResponse& said) {
                      options_.directory, " to rejoin the cluster")));
   }
   if (said.coordinator() == 0 || said.coordinator() > kMembersMax) return;
+  relocation_->Heard(said);
   std::string missing = absl::StrJoin(said.missing(), " ");
   if (said.incarnation() == identity().incarnation()) {
     missing = absl::StrJoin(Missing(), " ");

@@ -142,6 +142,9 @@ AdminHost JobHost::WithMetrics(AdminHost host) const {
     runner_.Collect(sink);
     std::vector<std::string> warnings = coordinator_.cluster_service().director().ClockWarnings();
     for (std::string& warning : link_->Warnings()) warnings.push_back(std::move(warning));
+    if (std::string moved = UnconfirmedMove(coordinator_.store().metadata());
+        !moved.empty() && coordinator_.store().leads())
+      warnings.push_back(std::move(moved));
     sink.Gauge("ringleader_warnings",
                "Warnings about jobs, backups and clocks; only on the metadata leader.",
                static_cast<double>(warnings.size()));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <set>
 #include <utility>
 
@@ -156,6 +157,9 @@ CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
   if (settings.joins_itself) options.found_delay = kFoundDelay;
   options.listen = ListenAddressFor(settings.Listen());
   options.directory = settings.data;
+  std::error_code ignored;
+  options.canonical_directory =
+      std::filesystem::weakly_canonical(std::filesystem::absolute(settings.data, ignored), ignored);
   options.versions = BuildVersions();
   options.partitions = static_cast<uint32_t>(settings.partitions);
   options.replicas = static_cast<uint32_t>(settings.replicas);

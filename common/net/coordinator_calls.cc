@@ -32,6 +32,7 @@ constexpr auto kCalls = std::to_array<CoordinatorCall>({
     {"Cluster", "SetReplicas", kChanges, kClients, "ringleader:SetReplicas"},
     {"Cluster", "AddCoordinator", kChanges, kClients, "ringleader:AddCoordinator"},
     {"Cluster", "RemoveCoordinator", kChanges, kClients, "ringleader:RemoveCoordinator"},
+    {"Cluster", "ConfirmMove", kChanges, kClients, "ringleader:ConfirmMove"},
     {"Cluster", "CreateBackup", kMovesData, kGatewaysToo, "dynamodb:CreateBackup"},
     {"Cluster", "DescribeBackup", kReadsSlowly, kGatewaysToo, "dynamodb:DescribeBackup"},
     {"Cluster", "ListBackups", kReadsSlowly, kGatewaysToo, "dynamodb:ListBackups"},

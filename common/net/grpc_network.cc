@@ -272,7 +272,12 @@ class GrpcNetwork : public Network {
     auto call = std::make_shared<ClientCall>(live_, address, options, std::move(handler));
     const ChannelKey key = {std::string(address), std::string(options.connection),
                             ServerNameFor(method, options)};
-    const auto channel = ChannelTo(key);
+    const bool is_former = absl::StartsWith(address, kFormerAddressMark);
+    const auto channel_to = [this, key, is_former]() -> decltype(ChannelTo(key)) {
+      if (!is_former) return ChannelTo(key);
+      return absl::UnavailableError("the server has not registered since its cluster has moved");
+    };
+    const auto channel = channel_to();
     grpc::CompletionQueue* queue = nullptr;
     {
       MutexLock lock(mutex_);
@@ -288,9 +293,9 @@ class GrpcNetwork : public Network {
       call->Start(*channel, std::string(method), queue);
       return call;
     }
-    call->StartLater(
-        options_.connect_timeout, [this, key] { return ChannelTo(key); }, std::string(method),
-        queue);
+    call->StartLater(is_former ? Duration(0) : options_.connect_timeout, channel_to,
+                     std::string(method), queue);
+    if (is_former) return call;
     names_.AfterFirstLookup(NamedHostOf(address)->host, [weak = std::weak_ptr(call)] {
       if (const auto waiting = weak.lock()) waiting->Wake();
     });

@@ -250,6 +250,7 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
   if (method == "TransferPartition") return Administration<v1::TransferRequest>(method, request);
   if (method == "BlockCacheClient") return Administration<cache::v1::Block>(method, request);
   if (method == "Recover") return Administration<v1::RecoverRequest>(method, request);
+  if (method == "ConfirmMove") return Administration<v1::ConfirmMoveRequest>(method, request);
   if (method == "SetReplicas") return Administration<v1::SetReplicasRequest>(method, request);
   if (method == "AddCoordinator" || method == "RemoveCoordinator") {
     return Administration<v1::CoordinatorRequest>(method, request);

@@ -133,36 +133,40 @@ void Formation::Greeted(const v1::HelloRequest& request) {
   }
   if (!placed()) return;
   members_.Learn(request.roster());
-  members_.Locate(request.from(), request.incarnation(), request.address());
-  if (members_.roster().version() == 0)
-    CheckMove(request.from(), request.address(), request.incarnation());
+  CheckMove(request.from(), request.address(), request.incarnation());
 }
 
-// The known address wins while the member answers there, so neither a copy of its directory nor
-// another name of its host displaces it.
-void Formation::CheckMove(uint64_t id, const std::string& address, uint64_t /*incarnation*/) {
+// The known address wins while the member answers there, so a copy of its directory cannot displace
+// it. Without a roster, neither can another name of its host.
+void Formation::CheckMove(uint64_t id, const std::string& address, uint64_t incarnation) {
   const std::string known = members_.AddressOf(id);
-  if (id == self() || address.empty() || known.empty() || known == address) return;
+  if (!placed() || id == self() || address.empty() || known.empty() || known == address) return;
   if (!checked_moves_.insert(id).second) return;
-  FindMember(id, known, [this, id, address, known](bool has_stayed) {
-    if (has_stayed) return static_cast<void>(checked_moves_.erase(id));
-    FindMember(id, address, [this, id, address, known](bool has_moved) {
+  FindMember(id, known, [this, id, address, known, incarnation](const auto& stayed) {
+    const bool is_renamed = stayed == address && members_.roster().version() != 0;
+    if (stayed.has_value() && !is_renamed) return static_cast<void>(checked_moves_.erase(id));
+    FindMember(id, address, [this, id, address, known, incarnation](const auto& moved) {
       checked_moves_.erase(id);
-      if (!has_moved) return;
+      if (!moved.has_value()) return;
       LogInfo("coordinator ", id - 1, " has moved from ", known, " to ", address);
       members_.Move(id, address);
+      members_.Locate(id, incarnation, address);
     });
   });
 }
 
 // The request is empty, so that it starts no check on the other side.
 void Formation::FindMember(uint64_t id, const std::string& address,
-                           std::function<void(bool)> done) {
+                           std::function<void(const std::optional<std::string>&)> done) {
   client_.Call(address, kHelloMethod, "", {.timeout = options_.call_timeout / 2},
                [this, id, done = std::move(done)](const absl::StatusOr<std::string>& answer) {
                  v1::HelloResponse said;
-                 done(answer.ok() && said.ParseFromString(*answer) && said.coordinator() == id &&
-                      said.plan().formation() == identity_.identity().plan().formation());
+                 const bool is_found =
+                     answer.ok() && said.ParseFromString(*answer) &&
+                     (id == 0 || said.coordinator() == id) &&
+                     said.address() != members_.own_address() &&
+                     said.plan().formation() == identity_.identity().plan().formation();
+                 done(is_found ? std::optional(said.address()) : std::nullopt);
                });
 }
 
@@ -177,7 +181,7 @@ void Formation::Greet(const std::string& address,
                  if (!said.ParseFromString(*answer))
                    return done(absl::DataLossError("its answer is malformed"));
                  members_.Learn(said.roster());
-                 members_.Locate(said.coordinator(), said.incarnation(), said.address());
+                 CheckMove(said.coordinator(), said.address(), said.incarnation());
                  done(said);
                });
 }
@@ -354,6 +358,7 @@ void Formation::Place(const v1::FormationPlan& plan, const v1::RejoinResponse& p
   if (place.coordinator() != 0) identity.set_coordinator(place.coordinator());
   if (place.has_roster()) *identity.mutable_roster() = place.roster();
   identity.set_replica_made(made);
+  identity.set_address(members_.own_address());
   if (const absl::Status status = identity_.Replace(std::move(identity)); !status.ok()) {
     failed_(status);
     return;

@@ -79,8 +79,10 @@ class Formation {
   // Greets all addresses at once. `done` runs when each has answered or failed.
   void GreetAll(const std::vector<std::string>& addresses,
                 const std::function<void(const Greetings&)>& done);
-  // Reports whether another process answers at `address` as the member `id` of this group.
-  void FindMember(uint64_t id, const std::string& address, std::function<void(bool)> done);
+  // Asks whether another process answers at `address` as the member `id` of this group, or as any
+  // member if that is 0. `done` gets the address that it advertises.
+  void FindMember(uint64_t id, const std::string& address,
+                  std::function<void(const std::optional<std::string>&)> done);
 
   MemberList& members() { return members_; }
   v1::ProcessState DescribeProcess() const { return options_.describe_process(); }

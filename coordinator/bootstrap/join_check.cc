@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/metadata/former_addresses.h"
 
 namespace ringleader::coordinator {
 
@@ -14,7 +15,7 @@ absl::Status CheckJoin(const v1::CoordinatorIdentity& identity,
     if (said.incarnation() != identity.incarnation()) continue;
     return absl::FailedPreconditionError(
         absl::StrCat("the data directory is a copy of the one that ", address, " runs in cluster ",
-                     own, ". To add a process, start it with an empty directory"));
+                     own, ". ", kCopyAdvice));
   }
   const bool has_peers =
       identity.roster().version() != 0 || identity.plan().incarnations_size() > 1;

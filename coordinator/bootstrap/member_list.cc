@@ -5,22 +5,39 @@
 
 #include "absl/algorithm/container.h"
 #include "common/base/logging.h"
+#include "coordinator/metadata/former_addresses.h"
 #include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {
+namespace {
+
+std::string LastAddressOf(const v1::CoordinatorIdentity& identity) {
+  if (!identity.address().empty()) return identity.address();
+  for (const v1::Roster::Member& member : identity.roster().members()) {
+    if (member.incarnation() == identity.incarnation()) return WithoutFormerMark(member.address());
+  }
+  return "";
+}
+
+}  // namespace
 
 MemberList::MemberList(IdentityFile& identity, std::vector<std::string> listed,
                        std::string own_address)
     : identity_(identity),
       listed_(std::move(listed)),
       own_address_(std::move(own_address)),
+      former_address_(LastAddressOf(identity.identity())),
+      has_moved_(identity.identity().replica() != 0 && former_address_ != own_address_),
+      trusts_roster_(!has_moved_),
       roster_(identity.identity().roster()) {}
 
 std::map<uint64_t, std::string> MemberList::Addresses() const {
   std::map<uint64_t, std::string> addresses;
   for (const v1::Roster::Member& member : roster_.members()) {
     const auto located = located_.find(member.incarnation());
-    addresses[member.id()] = located == located_.end() ? member.address() : located->second;
+    const bool is_trusted = trusts_roster_ || absl::c_linear_search(listed_, member.address());
+    addresses[member.id()] = is_trusted ? member.address() : MarkedAsFormer(member.address());
+    if (located != located_.end()) addresses[member.id()] = located->second;
   }
   if (roster_.version() == 0) {
     const auto founders = static_cast<size_t>(identity().plan().incarnations_size());
@@ -61,7 +78,7 @@ void MemberList::Learn(const v1::Roster& roster) {
     return;
   }
   roster_ = roster;
-  located_.clear();
+  if (trusts_roster_) located_.clear();
 }
 
 void MemberList::Locate(uint64_t id, uint64_t incarnation, const std::string& address) {
@@ -72,9 +89,13 @@ void MemberList::Locate(uint64_t id, uint64_t incarnation, const std::string& ad
 }
 
 void MemberList::Save() {
-  if (roster_.version() == identity().roster().version()) return;
+  const bool is_place_new = !directory_.empty() && (identity().address() != own_address_ ||
+                                                    identity().directory() != directory_);
+  if (roster_.version() == identity().roster().version() && !is_place_new) return;
   v1::CoordinatorIdentity changed = identity();
-  *changed.mutable_roster() = roster_;
+  if (is_place_new) changed.set_address(own_address_);
+  if (is_place_new) changed.set_directory(directory_);
+  if (roster_.version() != 0) *changed.mutable_roster() = roster_;
   if (const absl::Status saved = identity_.Replace(std::move(changed)); !saved.ok())
     LogWarning("the list of coordinators cannot be stored yet: ", saved.ToString());
 }

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "coordinator/bootstrap/identity.h"
@@ -37,12 +38,14 @@ class MemberList {
   // Returns true if the roster shows that this coordinator's replica is gone permanently.
   bool IsRemoved() const;
 
-  // Returns false from a start at another address than the directory's last one until Settle. The
-  // roster's addresses are then marked as former, unless they are listed or have been located.
-  bool is_settled() const { return is_settled_; }
   // Returns the directory's last address, or an empty string if an older release has left none.
   const std::string& former_address() const { return former_address_; }
-  void Settle() { is_settled_ = true; }
+  // Returns true if the process has started at another address, or may have. Until Trust, the
+  // roster's addresses are then marked as former, unless they are listed or have been located.
+  bool has_moved() const { return has_moved_; }
+  void Trust() { trusts_roster_ = true; }
+  // Makes Save store the own address and `directory`, so that the next start there is no move.
+  void Settle(std::string directory) { directory_ = std::move(directory); }
 
   // Makes this coordinator the first and only one, whatever was listed.
   void ListOnlySelf() { listed_ = {own_address_}; }
@@ -62,8 +65,10 @@ class MemberList {
   IdentityFile& identity_;
   std::vector<std::string> listed_;
   const std::string own_address_;
-  const std::string former_address_ = {};
-  bool is_settled_ = true;
+  const std::string former_address_;
+  const bool has_moved_;
+  bool trusts_roster_;
+  std::string directory_;  // empty until Settle
   v1::Roster roster_;
   std::map<uint64_t, std::string> located_;  // by incarnation
   std::map<uint64_t, std::string> moved_;    // by id

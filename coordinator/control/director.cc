@@ -15,6 +15,7 @@
 #include "coordinator/health/replica_lag.h"
 #include "coordinator/health/tolerance.h"
 #include "coordinator/health/usage.h"
+#include "coordinator/metadata/former_addresses.h"
 #include "coordinator/metadata/server_labels.h"
 #include "coordinator/placement/capacity_shares.h"
 #include "coordinator/placement/old_splits.h"
@@ -181,7 +182,7 @@ void Director::ActSoon() {
 void Director::Decide() {
   if (commands_under_way_ > 0) return;  // it would decide the same again
   const Instant now = clock_.Now();
-  if (!store_.metadata().formed()) return;
+  if (!store_.metadata().formed() || !store_.is_settled()) return;
   if (!store_.suspension().empty() && !store_.metadata().partitions().empty()) return;
   Decision decision = balancer_.Decide(store_.metadata(), observations_, now);
   size_t proposed = 0;
@@ -226,6 +227,7 @@ bool Director::SendCopy(Attendance& attendance) {
 }
 
 void Director::SendCopies() {
+  if (!store_.is_settled()) return;
   const uint64_t rounds = 1 + copies_.image_bytes() * attendances_.size() / kCopyBytesPerRound;
   const bool is_due = ticks_ % (rounds * kCopyTicks) == 0;
   for (auto& [node, attendance] : attendances_) {
@@ -350,7 +352,8 @@ std::vector<std::string> Director::Addresses() const {
   std::vector<std::string> addresses;
   for (const auto& [id, record] : store_.metadata().coordinators()) {
     std::string address = record.address().empty() ? members_.AddressOf(id) : record.address();
-    if (!address.empty() && !record.leaving()) addresses.push_back(std::move(address));
+    if (address.empty() || record.leaving() || IsMarkedAsFormer(address)) continue;
+    addresses.push_back(std::move(address));
   }
   return addresses;
 }
@@ -541,7 +544,7 @@ void Director::Watch(uint64_t watcher, std::shared_ptr<Call> call,
                                          .last_sent = now,
                                          .takes_splits = request.takes_splits()};
   // A new client can send nothing before it has the map, so it must not wait for the next tick.
-  if (added.sent_version <= metadata.version() &&
+  if (store_.is_settled() && added.sent_version <= metadata.version() &&
       added.call->Send(MapSince(added.sent_version, added.takes_splits).SerializeAsString())) {
     added.sent_version = metadata.version();
     added.greeted = true;
@@ -557,7 +560,8 @@ v1::MapUpdate Director::MapSince(uint64_t version, bool takes_splits) const {
 
 void Director::TellFollower() {
   const Metadata& metadata = store_.metadata();
-  if (!follow_map_ || !metadata.formed() || metadata.version() <= followed_version_) return;
+  if (!follow_map_ || !metadata.formed() || !store_.is_settled()) return;
+  if (metadata.version() <= followed_version_) return;
   follow_map_(MapSince(followed_version_, /*takes_splits=*/true));
   followed_version_ = metadata.version();
 }
@@ -580,7 +584,7 @@ void Director::EndStaleWatches(const Instant& now) {
 void Director::TellWatchers() {
   const Instant now = clock_.Now();
   EndStaleWatches(now);
-  if (watchers_.empty()) return;
+  if (watchers_.empty() || !store_.is_settled()) return;
   const Metadata& metadata = store_.metadata();
   std::map<std::pair<uint64_t, bool>, std::string> updates;  // by the arguments of MapSince
   for (auto& [number, watcher] : watchers_) {

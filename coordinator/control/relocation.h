@@ -25,9 +25,9 @@ namespace ringleader::coordinator {
 class Relocation {
  public:
   // The references outlive the object. `failed` gets the reason why the process must end.
-  Relocation(Director& director, Formation& formation, const Clock& clock,
-             std::function<void(const absl::Status&)> failed)
-      : director_(director), formation_(formation), clock_(clock), failed_(std::move(failed)) {}
+  // `directory` is the canonical path of the data.
+  Relocation(Director& director, Formation& formation, const Clock& clock, std::string directory,
+             std::function<void(const absl::Status&)> failed);
 
   // Must be called several times a second.
   void Maintain();
@@ -38,17 +38,26 @@ class Relocation {
   void LookForOriginal();
   void SettleAsLeader();
   std::vector<v1::Command> CommandsToSettle() const;
+  bool HasCalled(uint64_t node) const;
+  bool MayBeCopy() const;
+  void Settle();
 
   Director& director_;
+  MetadataStore& store_;
   Formation& formation_;
   const Clock& clock_;
+  const std::string directory_;
   const std::function<void(const absl::Status&)> failed_;
   std::optional<Instant> leads_since_;
   std::optional<uint64_t> settles_at_version_;  // of the map of a settled member
   size_t commands_under_way_ = 0;
+  std::optional<Instant> settled_;  // unless the process has started at its last address
   bool looks_for_original_ = false;
+  bool has_looked_ = false;
 };
 
+// Returns why a coordinator that is not settled does not serve.
+std::string UnsettledReason(const MemberList& members);
 // Returns why no job runs until `ringctl cluster confirm-move`, or an empty string.
 std::string UnconfirmedMove(const Metadata& metadata);
 // Lets the jobs run, unless the original answers at the former address.

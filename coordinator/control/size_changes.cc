@@ -302,6 +302,8 @@ v1::RejoinResponse SizeChanges::ResponseOf(const CommandOutcome& outcome) const 
 // one that is there now.
 void SizeChanges::Rejoin(const v1::RejoinRequest& request, const Rejoined& done) {
   if (!store_.leads()) return done(ResponseOf({v1::ERROR_NOT_LEADER, "not the metadata leader"}));
+  if (!store_.is_settled())
+    return done(ResponseOf({v1::ERROR_UNAVAILABLE, "the metadata leader has just moved"}));
   if (const std::string why =
           FinalRefusal(store_.metadata(), !formation_.DescribeProcess().unencrypted(), request);
       !why.empty()) {

@@ -4,8 +4,11 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
+#include "common/process/features.h"
+#include "coordinator/metadata/former_addresses.h"
 #include "coordinator/recovery/recovery.h"
 
 namespace ringleader::coordinator {
@@ -109,6 +112,7 @@ v1::RegisterResponse LostMetadata::Refuse(const v1::RegisterRequest& request) {
   const bool may_offer =
       node.trouble.empty() || WaiterElapsed(node.offered, clock_.Now()) >= kOfferAgainAfter;
   node.formation = request.formation();
+  node.address = request.address();
   node.heard = clock_.Now();
   // The offer of a cluster whose nodes have gone must not keep out the copies of another.
   const bool is_offer_current = absl::c_any_of(
@@ -209,6 +213,29 @@ absl::Status LostMetadata::CheckOldCoordinators(const Greetings& greetings) cons
   return absl::OkStatus();
 }
 
+// The nodes may be copies, so a node that has not called from its recorded address is not called
+// there (control/relocation.h).
+absl::StatusOr<std::shared_ptr<const std::string>> LostMetadata::ContentsToRestore() const {
+  v1::CopyContents contents;
+  CHECK(contents.ParseFromString(*offer_.contents));
+  const Metadata& own = store_.metadata();
+  const bool is_raised = offer_.formation != own.plan().formation() &&
+                         contents.image().cluster_version() < own.cluster_version() &&
+                         !HasFeature(own.cluster_version(), feature::kKeptVersion);
+  if (is_raised || !CheckElastic(own).ok()) {
+    return absl::FailedPreconditionError(
+        "upgrade all coordinators first, and start them with empty directories");
+  }
+  for (v1::NodeRecord& record : *contents.mutable_image()->mutable_nodes()) {
+    v1::Node& node = *record.mutable_node();
+    const auto heard = refused_.find(record.incarnation());
+    if (heard != refused_.end() && heard->second.address == node.address()) continue;
+    node.set_address(MarkedAsFormer(node.address()));
+    node.clear_admin_address();
+  }
+  return std::make_shared<const std::string>(contents.SerializeAsString());
+}
+
 bool LostMetadata::NeedsRestore() const {
   return !store_.suspension().empty() ||
          (awaits_restore_ && store_.metadata().partitions().empty());
@@ -234,12 +261,13 @@ void LostMetadata::Recover(const v1::RecoverRequest& request, const Recovered& d
     response.set_fingerprint(FingerprintOf(response));
     if (request.confirm().empty()) return done(response);
     if (request.confirm() != response.fingerprint()) return done(PlanHasChanged());
-    if (!CheckElastic(store_.metadata()).ok())
-      return done(RecoveryRefused(v1::ERROR_VERSION, "upgrade all coordinators first"));
+    const auto contents = ContentsToRestore();
+    if (!contents.ok())
+      return done(RecoveryRefused(v1::ERROR_VERSION, contents.status().message()));
     if (std::exchange(is_restoring_, true))
       return done(RecoveryRefused(v1::ERROR_UNAVAILABLE, "the recovery is under way"));
     response.set_started(true);
-    ProposeFrom(0, offer_.contents, [this, response, done](const CommandOutcome& outcome) {
+    ProposeFrom(0, *contents, [this, response, done](const CommandOutcome& outcome) {
       is_restoring_ = false;
       if (!outcome.ok()) return done(RecoveryRefused(outcome.error, outcome.message));
       LogWarning("the metadata of cluster ", response.restore().formation(), " is restored");

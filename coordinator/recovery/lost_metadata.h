@@ -47,6 +47,7 @@ class LostMetadata {
  private:
   struct RefusedNode {
     uint64_t formation = 0;
+    std::string address;
     uint64_t revision = 0;  // of its copy; 0: it has none
     std::string trouble;    // why its copy cannot be used
     Instant heard;
@@ -65,6 +66,7 @@ class LostMetadata {
   absl::StatusOr<v1::MetadataRestore> Plan() const;
   // Fails if a coordinator that the copy names still serves, because there would be two clusters.
   absl::Status CheckOldCoordinators(const Greetings& greetings) const;
+  absl::StatusOr<std::shared_ptr<const std::string>> ContentsToRestore() const;
   void ProposeFrom(size_t offset, const std::shared_ptr<const std::string>& contents,
                    const MetadataStore::Proposed& done);
 

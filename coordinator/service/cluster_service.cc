@@ -11,6 +11,7 @@
 #include "common/net/unary_server.h"
 #include "common/process/features.h"
 #include "coordinator/control/leader_route.h"
+#include "coordinator/control/relocation.h"
 #include "coordinator/health/node_removal.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/region_methods.h"
@@ -68,6 +69,23 @@ v1::AdminResponse Refusal(v1::Error error, const std::string& message) {
   return response;
 }
 
+// Returns the refusal of a call that this coordinator must neither answer nor pass on.
+std::optional<v1::AdminResponse> RefusalOfState(Director& director, absl::string_view path) {
+  const MetadataStore& store = director.store();
+  const absl::string_view method = path.substr(path.rfind('/') + 1);
+  if (method == "Recover") return std::nullopt;
+  if (!store.suspension().empty()) return Refusal(v1::ERROR_UNAVAILABLE, store.suspension());
+  if (!store.is_settled()) {
+    return Refusal(v1::ERROR_UNAVAILABLE, "this coordinator does not serve, because " +
+                                              UnsettledReason(director.members()));
+  }
+  const bool needs_jobs =
+      IsBackupMethod(method) || IsTriggerMethod(method) || IsRegionMethod(method);
+  const std::string moved = needs_jobs && store.leads() ? UnconfirmedMove(store.metadata()) : "";
+  if (moved.empty()) return std::nullopt;
+  return Refusal(v1::ERROR_INVALID, moved);
+}
+
 }  // namespace
 
 // --- Who answers --------------------------------------------------------------------------------
@@ -99,6 +117,7 @@ UnaryServer ClusterService::ServerOfMethod(absl::string_view method) {
   if (method == "AddCoordinator") return Serve(&ClusterService::AddCoordinator);
   if (method == "RemoveCoordinator") return Serve(&ClusterService::RemoveCoordinator);
   if (method == "Recover") return Serve(&ClusterService::Recover);
+  if (method == "ConfirmMove") return Serve(&ClusterService::ConfirmMove);
   if (method == "Status") return Serve(&ClusterService::Status);
   return ServerOfBackups(method);
 }
@@ -174,10 +193,9 @@ absl::StatusOr<std::unique_ptr<CallHandler>> ClusterService::Accept(const Incomi
       control_, incoming.call,
       [this, serve = std::move(serve), hop = HopOf(incoming, was_passed_on), timeout,
        path = std::string(incoming.method)](std::shared_ptr<Call> call, std::string request) {
-        const std::string& suspension = director_.store().suspension();
-        if (!suspension.empty() && !path.ends_with("/Recover")) {
+        if (const auto refusal = RefusalOfState(director_, path)) {
           // Every response has its outcome in the same field.
-          call->Send(Refusal(v1::ERROR_UNAVAILABLE, suspension).SerializeAsString());
+          call->Send(refusal->SerializeAsString());
           return call->Finish(absl::OkStatus());
         }
         std::optional<LeaderRoute> route = RouteToLeader(director_, hop);
@@ -578,6 +596,10 @@ void ClusterService::RaiseClusterVersion(const v1::RaiseVersionRequest& request,
   ProposeAdmin(std::move(command), std::move(done));
 }
 
+void ClusterService::ConfirmMove(const v1::ConfirmMoveRequest& /*request*/, AdminDone done) {
+  coordinator::ConfirmMove(director_.store(), formation_, Answer(std::move(done)));
+}
+
 void ClusterService::Inspect(const v1::InspectRequest& request, Inspections::Done done) {
   if (director_.store().leads()) return inspections_.Start(request, std::move(done));
   v1::InspectResponse refused;
@@ -592,6 +614,8 @@ void ClusterService::Status(const v1::StatusRequest& request,
     if (job_warnings_) {
       for (std::string& warning : job_warnings_()) status.add_warnings(std::move(warning));
     }
+    if (std::string moved = UnconfirmedMove(director_.store().metadata()); !moved.empty())
+      status.add_warnings(std::move(moved));
     done(status);
   };
   WhenCurrent(describe, [done](const v1::Outcome& outcome) {

@@ -38,7 +38,7 @@ void NodeCacheService::AskNode(const std::shared_ptr<Call>& call, const std::str
   if (message.size() > kNodeCacheRequestBytesMax || !request.ParseFromString(message))
     return call->Finish(absl::InvalidArgumentError("the request is malformed or too large"));
   const v1::NodeRecord* const record = store_.metadata().FindNode(request.node());
-  if (record == nullptr)
+  if (record == nullptr || !store_.is_settled())
     return call->Finish(absl::UnavailableError("this coordinator does not know the node"));
   if (open_calls_ >= kNodeCacheCallsMax)
     return call->Finish(absl::UnavailableError("too many such calls are open; try again"));

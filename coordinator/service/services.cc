@@ -10,6 +10,7 @@
 #include "common/net/unary_server.h"
 #include "common/process/features.h"
 #include "coordinator/control/leader_route.h"
+#include "coordinator/metadata/former_addresses.h"
 #include "coordinator/metadata/server_labels.h"
 #include "coordinator/recovery/recovery.h"
 
@@ -41,6 +42,8 @@ absl::StatusOr<std::unique_ptr<CallHandler>> FormationService::Accept(
                                      const std::function<void(const v1::HelloResponse&)>& done) {
           if (role != PeerRole::kNode) formation_.Greeted(request);
           v1::HelloResponse response = formation_.Hello(request);
+          response.set_is_unsettled(!director_.store().is_settled());
+          response.set_map_version(director_.store().metadata().version());
           DescribeOwnReplica(director_.store(), response);
           for (std::string& what : missing_()) response.add_missing(std::move(what));
           done(response);
@@ -67,6 +70,7 @@ constexpr absl::string_view kAttendMethod = "/ringleader.coordinator.v1.Membersh
 v1::RegisterRequest LoggedPartOf(v1::RegisterRequest request) {
   request.clear_copy();
   request.clear_unencrypted();
+  request.clear_process();
   return request;
 }
 
@@ -85,6 +89,10 @@ class AttendHandler : public CallHandler {
     }
     control_.Post([&director = director_, call = call_, number = number_,
                    report = std::move(report)]() mutable {
+      // Only a registration removes the mark.
+      const v1::NodeRecord* const known = director.store().metadata().FindNode(report.node());
+      if (known != nullptr && IsMarkedAsFormer(known->node().address()))
+        return call->Finish(absl::UnavailableError("the node's address has to be confirmed"));
       if (*number == 0) *number = director.NewAttendance();
       director.Reported(*number, call, std::move(report));
     });
@@ -132,8 +140,12 @@ absl::StatusOr<std::unique_ptr<CallHandler>> MembershipService::Accept(
   return ServeUnary<v1::RegisterRequest, v1::RegisterResponse>(
       control_, incoming.call, [this](const v1::RegisterRequest& request, const Registered& done) {
         if (const auto refusal = CheckEncryption(request)) return done(*refusal);
-        lost_.Check(request, [this, plain = LoggedPartOf(request), done](const auto& refusal) {
-          refusal.has_value() ? done(*refusal) : Register(plain, done);
+        // The metadata of a copy that has run elsewhere must not count as newer than this one.
+        copies_.Check(request, [this, request, done](const auto& is_copy) {
+          if (is_copy.has_value()) return done(*is_copy);
+          lost_.Check(request, [this, plain = LoggedPartOf(request), done](const auto& refusal) {
+            refusal.has_value() ? done(*refusal) : Register(plain, done);
+          });
         });
       });
 }

@@ -1,4 +1,4 @@
-// ringctl cluster replicas, ringctl coordinator add|remove|list.
+// ringctl cluster replicas|confirm-move, ringctl coordinator add|remove|list.
 #include <algorithm>
 #include <memory>
 
@@ -84,6 +84,13 @@ absl::Status RunReplicas(const Context& context, const ReplicasArguments& argume
   return absl::OkStatus();
 }
 
+absl::Status ConfirmMove(const Context& context) {
+  RETURN_IF_ERROR(RequestChange(*context.Connect(), "ConfirmMove", meta::ConfirmMoveRequest()));
+  Print(context.is_json() ? model::JsonWriter::Spaced().Boolean("confirmed", true).Line()
+                          : "backups, triggers and replication run at these addresses\n");
+  return absl::OkStatus();
+}
+
 void PrintCoordinators(const Context& context, const meta::StatusResponse& status) {
   const Table table = CoordinatorTable(status);
   Print(context.is_json() ? table.Json() : table.Text());
@@ -158,6 +165,11 @@ void AddSizeCommands(CLI::App& app, Context& context) {
   replicas->callback([&context, arguments] {
     context.run = [&context, arguments] { return RunReplicas(context, *arguments); };
   });
+  app.get_subcommand("cluster")
+      ->add_subcommand(
+          "confirm-move",
+          "State that the cluster has moved and is no copy, so that its jobs run again")
+      ->callback([&context] { context.run = [&context] { return ConfirmMove(context); }; });
 
   CLI::App* group = app.add_subcommand("coordinator", "List, add and remove coordinators");
   group->require_subcommand(1);

@@ -30,6 +30,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kCoordinator, kNode, "/ringleader.audit.v1.Trail/"},
     {kCoordinator, kNode, "/ringleader.node.v1.StreamWatch/"},
     {kCoordinator, kNode, "/ringleader.node.v1.Inspector/"},
+    {kCoordinator, kNode, "/ringleader.node.v1.Identity/"},
 
     {kNode, kNode, kReplicationMethods},
     {kNode, kNode, "/ringleader.node.v1.Merge/"},

@@ -41,6 +41,7 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "coordinator.v1.Cluster/SetReplicas": ("coordinator.v1.SetReplicasRequest", "replicas: 7"),
     "coordinator.v1.Cluster/AddCoordinator": ("coordinator.v1.CoordinatorRequest", 'address: "none"'),
     "coordinator.v1.Cluster/RemoveCoordinator": ("coordinator.v1.CoordinatorRequest", "id: 9"),
+    "coordinator.v1.Cluster/ConfirmMove": ("coordinator.v1.ConfirmMoveRequest", ""),
     "coordinator.v1.Cluster/Recover": ("coordinator.v1.RecoverRequest", ""),
     **{
         f"coordinator.v1.Cluster/{name}": ("coordinator.v1.BackupRequest", 'table: "pets" target_table: "other"')
@@ -88,6 +89,7 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "coordinator.v1.Membership/RelayAttend": None,
     "coordinator.v1.Detours/Exchange": None,
     "node.v1.Contact/Check": None,
+    "node.v1.Identity/Describe": None,
     "coordinator.v1.Membership/Attend": None,
     "coordinator.v1.Formation/Hello": None,
     "coordinator.v1.Formation/Rejoin": None,
