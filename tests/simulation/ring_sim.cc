@@ -31,6 +31,7 @@
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "tests/simulation/cluster/cluster_run.h"
+#include "tests/simulation/cluster/copies_run.h"
 #include "tests/simulation/cluster/damage_run.h"
 #include "tests/simulation/cluster/deposed_run.h"
 #include "tests/simulation/cluster/disk_run.h"
@@ -45,8 +46,8 @@ namespace ringleader::simulation {
 namespace {
 
 std::vector<std::string> WorldNames() {
-  return {"cluster", "raft",   "gateways", "large",     "elastic", "regions", "volume",
-          "deposed", "damage", "sick",     "key-value", "upgrade", "disk",    "growth"};
+  return {"cluster", "raft", "gateways",  "large",   "elastic", "regions", "volume", "deposed",
+          "damage",  "sick", "key-value", "upgrade", "disk",    "growth",  "copies"};
 }
 
 struct Words {
@@ -80,7 +81,7 @@ void Define(OptionSet& options, Words& words) {
                              "heavy writer on slow disks, restores under deposed leaders, "
                              "a bad block on every replica, one machine or link that stays sick, "
                              "watches and locks, an upgrade from a released cluster version, "
-                             "or requests that wait for the disk"},
+                             "requests that wait for the disk, or copies of data directories"},
                     WorldNames(), &words.world);
   options.AddChoice(
       {.name = "layout",
@@ -155,6 +156,7 @@ RunResult Run(const Words& words, uint64_t seed) {
                      : words.world == "gateways"  ? RunGateways(seed)
                      : words.world == "regions"   ? RunRegions(seed)
                      : words.world == "damage"    ? RunDamagedReplicas(seed)
+                     : words.world == "copies"    ? RunCopies(seed)
                      : words.world == "disk"      ? RunParkedRequests(seed)
                      : words.world == "deposed"   ? RunDeposedLeaders(seed)
                      : words.world == "sick"      ? RunSickMachine(seed, layout)

@@ -201,6 +201,8 @@ MUTANTS = [
     Mutant("write-overtakes-parked", "disk: a write passes a parked write of its key", "disk", True),
     Mutant("dropped-parked-succeeds", "disk: the end of a term acknowledges its parked writes", "disk", True),
     Mutant("loaded-parks-again", "disk: a request whose blocks were evicted never ends", "disk", True),
+    Mutant("unchecked-replica-votes", "24: a replica votes and leads before it is checked", "copies", True),
+    Mutant("copy-trusts-addresses", "25: a coordinator at a new address uses the stored ones", "copies", True),
     Mutant("witness-ignored", "11: a replica whose log has lost its end votes", "damage", True),
     Mutant("suspect-log-is-trusted", "11: a replica whose log lost promises goes on", RAFT),
     Mutant("takes-older-acknowledgements", "9: an acknowledgement of an older term counts", RAFT),
