@@ -5,8 +5,9 @@
 # replace_file [-m MODE] [-o OWNER] TARGET COMMAND...
 #
 # Replaces TARGET by the command's output, which is durable when the function succeeds. After a failure or a power cut,
-# TARGET is intact, and either old or new. The mode and the owner are those of the options, or else of the old file. A
-# symbolic link is followed. A pipe or a device cannot be replaced, and is written directly.
+# TARGET is intact, and either old or new. The mode and the owner are those of the options, or else of the old file,
+# with its access control list. A symbolic link is followed. A pipe or a device cannot be replaced, and is written
+# directly.
 replace_file() (
   local mode='' owner='' target temporary
   while [[ $1 == -[mo] ]]; do
@@ -29,7 +30,24 @@ replace_file() (
     chown --reference="$target" -- "$temporary" 2>/dev/null ||
       chgrp --reference="$target" -- "$temporary" 2>/dev/null || :
   fi
-  if [[ ! $mode && -e $target ]]; then mode=$(stat -c %a -- "$target") || return; fi
-  chmod -- "${mode:-$(printf %o $((0666 & ~$(umask))))}" "$temporary" &&
-    sync -- "$temporary" && mv -fT -- "$temporary" "$target" && sync -- "${target%/*}/"
+  if [[ $mode || ! -e $target ]]; then
+    chmod -- "${mode:-$(printf %o $((0666 & ~$(umask))))}" "$temporary" || return
+  elif [[ $owner || $(stat -c %g -- "$target") == "$(stat -c %g -- "$temporary")" ]]; then
+    cp --attributes-only --preserve=mode -- "$target" "$temporary" || return
+  else
+    # The old mode must not open the file to another group.
+    chmod -- "$(printf %o $((0$(stat -c %a -- "$target") & 0707)))" "$temporary" || return
+  fi
+  sync -- "$temporary" && mv -fT -- "$temporary" "$target" && sync -- "${target%/*}/"
 )
+
+# ignore_in_git FOLDER PATTERN...
+#
+# Adds the patterns that FOLDER/.gitignore lacks, because the folder may lie in any repository.
+ignore_in_git() {
+  local file=$1/.gitignore pattern
+  for pattern in "${@:2}"; do
+    grep -qsxF -e '*' -e "$pattern" -- "$file" ||
+      replace_file "$file" printf '%s\n' "$(grep -s '' -- "$file"; echo "$pattern")" || return
+  done
+}

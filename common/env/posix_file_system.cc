@@ -462,14 +462,16 @@ class Posix : public FileSystem {
     if (exists) {
       // Only root can give a file away. A server must still be able to read its secret.
       const bool has_owner = ::fchown(file.get(), old.st_uid, old.st_gid) == 0;
-      if (!has_owner && readers == Readers::kOwner) {
-        const absl::Status refused = ErrnoStatus("keep the owner of", replaced);
+      // The old mode and access control list must not open the file to another group.
+      const bool has_group =
+          has_owner || ::fchown(file.get(), static_cast<uid_t>(-1), old.st_gid) == 0;
+      if ((!has_owner && readers == Readers::kOwner) ||
+          CopyAccessList(has_group ? old_path.c_str() : nullptr, file.get()) < 0) {
+        const absl::Status refused =
+            ErrnoStatus(has_owner ? "keep the access of" : "keep the owner of", replaced);
         ::unlink(std::string(path).c_str());
         return refused;
       }
-      // The old mode must not open the file to another group.
-      const bool has_group =
-          has_owner || ::fchown(file.get(), static_cast<uid_t>(-1), old.st_gid) == 0;
       ::fchmod(file.get(), old.st_mode & (has_group ? 0777 : 0707));
     }
     return std::make_unique<PosixWritableFile>(std::string(path), std::move(file), 0);

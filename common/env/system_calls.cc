@@ -7,6 +7,12 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <vector>
+
+#ifdef __linux__
+#include <linux/limits.h>
+#include <sys/xattr.h>
+#endif
 
 namespace ringleader {
 
@@ -26,6 +32,19 @@ int SyncFileData(int file) { return fdatasync(file); }
 
 int ReserveFileSpace(int file, off_t offset, off_t bytes) {
   return fallocate(file, 0, offset, bytes);
+}
+
+int CopyAccessList(const char* path, int file) {
+  constexpr const char* kName = "system.posix_acl_access";
+  const auto has_none = [] { return errno == ENODATA || errno == EOPNOTSUPP; };
+  if (path != nullptr) {
+    std::vector<char> list(XATTR_SIZE_MAX);
+    const ssize_t size = getxattr(path, kName, list.data(), list.size());
+    if (size >= 0) return fsetxattr(file, kName, list.data(), static_cast<size_t>(size), 0);
+    if (!has_none()) return -1;
+  }
+  if (fgetxattr(file, kName, nullptr, 0) >= 0) return fremovexattr(file, kName);
+  return has_none() ? 0 : -1;
 }
 
 int OpenStreamSocket(int family) {
@@ -67,6 +86,8 @@ int ReserveFileSpace(int /*file*/, off_t /*offset*/, off_t /*bytes*/) {
   errno = EOPNOTSUPP;
   return -1;
 }
+
+int CopyAccessList(const char* /*path*/, int /*file*/) { return 0; }
 
 int OpenStreamSocket(int family) { return WithDescriptorFlags(socket(family, SOCK_STREAM, 0)); }
 

@@ -18,6 +18,9 @@ int AllowedCores();
 int SyncFileData(int file);
 // Fails with EOPNOTSUPP if the caller must write zeros instead.
 int ReserveFileSpace(int file, off_t offset, off_t bytes);
+// Gives the file the access control list of the one at `path`. If that has none, or `path` is null,
+// it removes the list that the file has inherited from its directory.
+int CopyAccessList(const char* path, int file);
 
 // These return a descriptor that does not block and that child processes do not inherit.
 int OpenStreamSocket(int family);

@@ -37,7 +37,7 @@ class ReplaceFileTest(unittest.TestCase):
 
     def test_a_failure_leaves_the_old_file_and_nothing_else(self) -> None:
         scripts = [f'{step}() {{ return 1; }}; replace_file "$1" echo new'
-                   for step in ("mktemp", "chmod", "sync", "mv")]
+                   for step in ("mktemp", "cp", "sync", "mv")]
         scripts += ['replace_file "$1" sh -c "echo half; exit 1"', 'replace_file "$1" cat missing',
                     'ulimit -f 1; replace_file "$1" head -c 100000 /dev/zero']
         for script in scripts:
@@ -60,6 +60,22 @@ class ReplaceFileTest(unittest.TestCase):
         os.chown(self.target, 12, 34)
         printed = self.output('replace_file "$1" true; replace_file -o 56:78 new true; stat -c %u:%g -- "$1" new')
         self.assertEqual(printed, "12:34\n56:78\n")
+
+    def test_an_access_control_list_is_kept_and_none_is_inherited(self) -> None:
+        self.output('chmod 600 -- "$1"; setfacl -m u:7000:r -- "$1"; touch plain; setfacl -dm u:7001:r .')
+        before = self.output('getfacl -- "$1" plain')
+        self.assertEqual(self.output('replace_file "$1" true; replace_file plain true; getfacl -- "$1" plain'), before)
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can give a file away")
+    def test_the_mode_of_a_lost_group_is_not_given_to_another(self) -> None:
+        os.chown(self.target, 0, 34)
+        self.target.chmod(0o640)
+        self.output('chown() { false; }; chgrp() { false; }; replace_file "$1" true')
+        self.assertEqual(stat.S_IMODE(self.target.stat().st_mode), 0o600)
+
+    def test_patterns_are_added_to_a_gitignore_once(self) -> None:
+        printed = self.output('printf own > .gitignore; ignore_in_git . /a /b; ignore_in_git . /b; cat .gitignore')
+        self.assertEqual(printed, "own\n/a\n/b\n")
 
     def test_links_pipes_and_devices_stay_what_they_are(self) -> None:
         printed = self.output('ln -s -- "$1" link; ln -s absent dangling; mkfifo pipe; cat pipe &'
