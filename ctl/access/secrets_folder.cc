@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <map>
 #include <system_error>
@@ -28,12 +29,15 @@ constexpr absl::string_view kAuthorityKeyPath = "authority/ca.key";
 constexpr absl::string_view kAuthorityCertificatePath = "authority/ca.pem";
 constexpr absl::string_view kHostsPath = "authority/hosts";
 constexpr uint64_t kSecretFileBytesMax = 1 << 20;
+constexpr absl::string_view kIgnoredSecrets =
+    "\n# The secrets of Ringleader\n"
+    "ca.key\nidentity.pem\nroot.credentials\naccess.keys\nmaster.keys\nroot.env\n";
 
 // Contents by path within the folder.
 using SecretFiles = std::map<std::string, std::string>;
 
 // The content is never readable by others, unless it is the authority's certificate or the replaced
-// file was. That file's owner and mode are kept, so that a server that could read it still can.
+// file was. That file's owner and access are kept, so that a server that could read it still can.
 absl::Status WriteSecretFile(const std::string& path, absl::string_view content) {
   const bool is_public =
       absl::EndsWith(path, kAuthorityFile) && !PosixFileSystem().Exists(path).value_or(true);
@@ -48,7 +52,26 @@ absl::Status WriteSecretFile(const std::string& path, absl::string_view content)
       absl::StrCat("cannot write ", path, ": ", written.message()));
 }
 
+// A folder that also holds other files, such as the root of a project, hides only the secrets.
+absl::Status KeepOutOfGit(const std::string& folder) {
+  constexpr auto kOwnNames = std::to_array<absl::string_view>(
+      {"authority", "coordinator", "gateway", "node", "client", "master.keys"});
+  FileSystem& files = PosixFileSystem();
+  RETURN_IF_ERROR(CreateDirectories(files, folder));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, files.List(folder));
+  const std::string path = JoinPath(folder, ".gitignore");
+  const auto is_own = [&](const auto& name) { return std::ranges::count(kOwnNames, name) > 0; };
+  if (std::ranges::all_of(names, is_own)) return ReplaceFile(files, path, "*\n", Readers::kAnyone);
+  std::string text;
+  if (std::ranges::count(names, ".gitignore") > 0) {
+    ASSIGN_OR_RETURN(text, ReadTextFile(files, path, kSecretFileBytesMax));
+  }
+  if (text == "*\n" || absl::StrContains(text, kIgnoredSecrets)) return absl::OkStatus();
+  return ReplaceFile(files, path, absl::StrCat(text, kIgnoredSecrets), Readers::kAnyone);
+}
+
 absl::Status WriteSecretFiles(const std::string& folder, const SecretFiles& files) {
+  RETURN_IF_ERROR(KeepOutOfGit(folder));
   for (const auto& [name, content] : files) {
     const std::string path = JoinPath(folder, name);
     RETURN_IF_ERROR(CreateDirectories(PosixFileSystem(), ParentPath(path)));

@@ -5,6 +5,7 @@
 //   node/         ca.pem, identity.pem
 //   client/       ca.pem, identity.pem
 //   master.keys
+//   .gitignore
 //
 // Only the owner may read a file that holds a secret. Every file is durable when a call returns.
 #ifndef RINGLEADER_CTL_ACCESS_SECRETS_FOLDER_H_
