@@ -17,4 +17,3 @@ COPY local-entrypoint /usr/local/bin/java
 WORKDIR /home/dynamodblocal
 ENV RING_HEALTHY_WITH_400=true
 ENTRYPOINT ["java"]
-CMD ["-jar", "DynamoDBLocal.jar", "-inMemory"]

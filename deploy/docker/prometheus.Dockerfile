@@ -15,3 +15,4 @@ EXPOSE 9090
 
 FROM ${PROMETHEUS_IMAGE}
 ENTRYPOINT ["prometheus"]
+CMD ["--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]

@@ -23,6 +23,8 @@ DURABLE = {
                    "volumes": ["./new:/home/dynamodblocal/data"]},
     "own-folder": {"entrypoint": f"java {JAR} -dbPath /db", "volumes": ["./own:/db"], "user": "root"},
     "volume": {"command": JAR, "volumes": ["kept:/home/dynamodblocal"], "user": "dynamodblocal"},
+    "only-a-volume": {"volumes": ["./alone:/home/dynamodblocal/data"]},
+    "declared-volume": {"volumes": ["declared:/var/lib/ringleader"]},
 }
 
 
@@ -32,7 +34,8 @@ class ImagesTest(unittest.TestCase):
 
     def up(self):
         self.compose("up", "-d")
-        await_that("all are healthy", lambda: self.engine.docker("ps").count("(healthy)") == 4 or self.compose("logs"))
+        await_that("all are healthy", lambda: self.engine.docker("ps").count("(healthy)") == len(DURABLE) + 1
+                   or self.compose("logs"))
 
     def test_volumes_java_options_and_health_checks_work_unchanged(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -42,7 +45,8 @@ class ImagesTest(unittest.TestCase):
         loaded = self.engine.docker("load", "--input", str(next(self.folder.glob("*-images-*"))))
         shared = {"image": re.search(r"ringleader-local:\S+", loaded)[0], "healthcheck": HEALTH, "network_mode": "none"}
         services = {name: {**shared, **own} for name, own in {**DURABLE, "no-command": {}}.items()}
-        (self.folder / "docker-compose.yml").write_text(json.dumps({"services": services, "volumes": {"kept": {}}}))
+        volumes = {"kept": {}, "declared": {}}
+        (self.folder / "docker-compose.yml").write_text(json.dumps({"services": services, "volumes": volumes}))
         (self.folder / "own").mkdir()
         os.chown(self.folder / "own", 1234, 1234)
         self.up()
