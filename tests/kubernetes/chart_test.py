@@ -78,6 +78,12 @@ class RenderingTest(unittest.TestCase):
             self.assertEqual([each["value"] for each in node.container["env"] if each["name"] == "RING_CORES"],
                              expected)
 
+    def test_a_users_variable_replaces_that_of_the_chart(self) -> None:
+        given = [{"name": name, "value": "6"} for name in ("RING_CORES", "RING_COORDINATORS", "RING_CERTIFICATES")]
+        values = {"node": {"env": given}, "coordinator": {"env": given}, "gateway": {"count": 1, "env": given}}
+        for pod in pods_of(render(values)):
+            self.assertEqual([each for each in pod.container["env"] if each["name"] != "POD_NAME"], given)
+
     def test_a_pod_without_a_limit_is_sized_by_its_request(self) -> None:
         for own, expected in (({}, [2 << 30]), ({"resources": {"requests": {"memory": "1.5G"}}}, [1_500_000_000]),
                               ({"resources": {"requests": {"memory": 50_000_000}}}, [128 << 20]),

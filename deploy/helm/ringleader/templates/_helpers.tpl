@@ -81,6 +81,21 @@ partitions for all cores of the machine. Unlike a limit, it does not throttle th
 {{- end }}
 {{- end }}
 
+{{/*
+The variables of a container. Takes the chart's as YAML text in `defaults`, and the user's in `own`, which replace those
+of the same name. Helm 4 refuses a name that occurs twice.
+*/}}
+{{- define "ringleader.variables" -}}
+{{- $own := .own | default list }}
+{{- $names := list }}
+{{- range $own }}{{ $names = append $names .name }}{{ end }}
+{{- $kept := list }}
+{{- range fromYamlArray .defaults }}
+{{- if not (has .name $names) }}{{ $kept = append $kept . }}{{ end }}
+{{- end }}
+{{- concat $kept $own | default list | toYaml }}
+{{- end }}
+
 {{/* Whether the release has gateways: "true" or empty. */}}
 {{- define "ringleader.hasGateways" -}}
 {{- if or .Values.gateway.autoscaling.enabled (gt (int .Values.gateway.count) 0) }}true{{ end }}

@@ -91,21 +91,14 @@ spec:
             {{- include "ringleader.commonArguments" . | nindent 12 }}
             - --admin-listen=0.0.0.0:{{ .adminPort }}
             {{- toYaml .arguments | nindent 12 }}
+          {{- $variables := print "- {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}" (include "ringleader.requestedCores" $own) }}
+          {{- /* The remaining variables are for ringctl in the container. */}}
+          {{- $variables = printf "%s\n- {name: RING_COORDINATORS, value: %q}" $variables (include "ringleader.coordinators" .root) }}
+          {{- if $hasClientSecret }}
+          {{- $variables = print $variables "\n- {name: RING_CERTIFICATES, value: /run/ringleader/client}" }}
+          {{- end }}
           env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef: {fieldPath: metadata.name}
-            {{- include "ringleader.requestedCores" $own | nindent 12 }}
-            {{- with $own.env }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
-            # The remaining variables are for ringctl in the container.
-            - name: RING_COORDINATORS
-              value: {{ include "ringleader.coordinators" .root }}
-            {{- if $hasClientSecret }}
-            - name: RING_CERTIFICATES
-              value: /run/ringleader/client
-            {{- end }}
+            {{- include "ringleader.variables" (dict "defaults" $variables "own" $own.env) | nindent 12 }}
           {{- if and $isCoordinator $all.backup.s3.credentialsSecret }}
           envFrom:
             - secretRef: {name: {{ quote $all.backup.s3.credentialsSecret }}}

@@ -55,10 +55,7 @@ spec:
             - {name: redis, containerPort: 6379}
             {{- end }}
           env:
-            {{- include "ringleader.requestedCores" $own | nindent 12 }}
-            {{- with $own.env }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+            {{- include "ringleader.variables" (dict "defaults" (include "ringleader.requestedCores" $own) "own" $own.env) | nindent 12 }}
           volumeMounts:
             - {name: temporary, mountPath: /tmp}
             {{- if .Values.security.enabled }}
