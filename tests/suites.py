@@ -252,7 +252,7 @@ SUITES = [
     Suite("compose", "The compose files, the README, the tutorial, systemd's units and deploy/up",
           [*scripts("compose", without="month earlier_release no_outage hosts include key_value"),
            ["tests/compose/up_test.sh"]], 1500,
-          "examples sdks packaging docker", FULL, targets="all", waits=True, exclusive=True,
+          "examples sdks packaging docker haproxy", FULL, targets="all", waits=True, exclusive=True,
           seconds_max=3000,
           own_files=["compose", ".env", "deploy/", "tests/compose/", "README.md", "docs/tutorial.md",
                      "docs/first-table.md"]),

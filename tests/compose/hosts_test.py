@@ -81,6 +81,7 @@ class HostsTest(unittest.TestCase):
         servers = [line.replace("db1 10.0.0.1", f"db{number} {host.address}") for number, host in self.hosts.items()]
         config.write_text(text[:text.index(line)] + "".join(servers))
         if self.balancer is None:
+            shutil.copy(Path(ROOT, "deploy/haproxy/after-reload.lua"), self.scratch)
             self.balancer = self.enterContext(subprocess.Popen(["/usr/sbin/haproxy", "-W", "-db", "-f", config]))
             self.addCleanup(self.balancer.terminate)
             await_that("HAProxy listens", lambda: ":6379" in output("ss", "-ltn"))

@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import re
+import shutil
 import socket
 import subprocess
 import threading
@@ -33,6 +34,7 @@ def haproxy(cluster: Cluster, gateways: list[Gateway]) -> Iterator[tuple[int, in
         text, found = re.subn(r"  bind :\d+\n  server-template .*\n", "".join(lines), text, count=1)
         assert found == 1, "haproxy.cfg has no further listener"
     Path(cluster.directory, "haproxy.cfg").write_text(text)
+    shutil.copy(Path(ROOT, "deploy/haproxy/after-reload.lua"), cluster.directory)
     cluster.commands["haproxy"] = ["/usr/sbin/haproxy", "-db", "-f", f"{cluster.directory}/haproxy.cfg"]
     subprocess.run([*cluster.commands["haproxy"], "-c", "-q"], check=True)
     cluster.start("haproxy")
