@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -44,7 +45,6 @@ std::vector<char*> PointersTo(std::vector<std::string>& texts) {
 
 // Waits for a byte from the guard, and then becomes the program or sends back an errno value.
 [[noreturn]] void ExecuteProgram(int socket, GuardedProgram& program) {
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
   for (int number = 1; number < NSIG; ++number) {
     // A signal that the caller ignores, as under nohup, stays ignored. gRPC ignores SIGPIPE.
     if (std::signal(number, SIG_DFL) == SIG_IGN && number != SIGPIPE) std::signal(number, SIG_IGN);
@@ -73,6 +73,16 @@ std::vector<char*> PointersTo(std::vector<std::string>& texts) {
   _exit(0);
 }
 
+// Makes the kernel kill `process` when this one ends: it closes one end of the pipe first, and
+// sends the signal of the other. PR_SET_PDEATHSIG would be cleared when `process` changes its user.
+bool KillAtExit(pid_t process) {
+  std::array<int, 2> ends{};
+  return pipe(ends.data()) == 0 && std::ranges::all_of(ends, [process](int end) {
+           return fcntl(end, F_SETOWN, process) == 0 && fcntl(end, F_SETSIG, SIGKILL) == 0 &&
+                  fcntl(end, F_SETFL, O_ASYNC) == 0;
+         });
+}
+
 GuardReport StartProgram(GuardedProgram& program) {
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
@@ -85,8 +95,12 @@ GuardReport StartProgram(GuardedProgram& program) {
   }
   close(ends[1]);
   setsid();
-  send(ends[0], "!", 1, MSG_NOSIGNAL);
-  recv(ends[0], &report.start_error, sizeof(report.start_error), 0);
+  if (KillAtExit(report.command)) {
+    send(ends[0], "!", 1, MSG_NOSIGNAL);
+    recv(ends[0], &report.start_error, sizeof(report.start_error), 0);
+  } else {
+    report.start_error = errno;
+  }
   close(ends[0]);
   return report;
 }

@@ -6,8 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
-#include <optional>
 #include <string>
 
 #include "absl/strings/numbers.h"
@@ -17,22 +15,32 @@
 namespace ringleader::ctl {
 namespace {
 
-// The file begins with "ID (NAME) STATE PARENT GROUP". The name may contain any character.
-std::optional<Descendant> ReadProcess(pid_t id) {
-  const int file = open(absl::StrCat("/proc/", id, "/stat").c_str(), O_RDONLY | O_CLOEXEC);
-  if (file < 0) return std::nullopt;
-  std::array<char, 256> bytes{};
-  const absl::string_view text(bytes.data(),
-                               std::max<ssize_t>(read(file, bytes.data(), bytes.size()), 0));
+std::string ReadProcFile(const std::string& path) {
+  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  std::string text;
+  if (file < 0) return text;
+  std::array<char, 4096> bytes{};
+  for (ssize_t count = 0; (count = read(file, bytes.data(), bytes.size())) > 0;)
+    text.append(bytes.data(), count);
   close(file);
-  const std::vector<absl::string_view> fields =
-      absl::StrSplit(text.substr(text.rfind(')') + 1), ' ', absl::SkipEmpty());
-  Descendant process{.id = id};
-  if (fields.size() < 3 || !absl::SimpleAtoi(fields[1], &process.parent) ||
-      !absl::SimpleAtoi(fields[2], &process.group)) {
-    return std::nullopt;
+  return text;
+}
+
+// The parent's lists also name the children that /proc hides under the option `hidepid`.
+std::vector<pid_t> ChildrenOf(pid_t parent) {
+  const std::string threads = absl::StrCat("/proc/", parent, "/task/");
+  DIR* const folder = opendir(threads.c_str());
+  if (folder == nullptr) return {};
+  std::vector<pid_t> children;
+  while (const dirent* thread = readdir(folder)) {
+    if (thread->d_name[0] == '.') continue;
+    const std::string list = ReadProcFile(absl::StrCat(threads, thread->d_name, "/children"));
+    for (const absl::string_view word : absl::StrSplit(list, ' ')) {
+      if (pid_t id = 0; absl::SimpleAtoi(word, &id)) children.push_back(id);
+    }
   }
-  return process;
+  closedir(folder);
+  return children;
 }
 
 }  // namespace
@@ -40,26 +48,17 @@ std::optional<Descendant> ReadProcess(pid_t id) {
 bool CanFindDescendants() {
   std::array<char, 32> self{};
   return readlink("/proc/self", self.data(), self.size() - 1) > 0 &&
-         absl::StrCat(getpid()) == self.data();
+         absl::StrCat(getpid()) == self.data() &&
+         access(absl::StrCat("/proc/self/task/", getpid(), "/children").c_str(), R_OK) == 0;
 }
 
 std::vector<Descendant> DescendantsOf(pid_t root, const std::vector<Descendant>& skipped) {
-  DIR* const folder = opendir("/proc");
-  if (folder == nullptr) return {};
-  std::map<pid_t, std::vector<Descendant>> children;
-  while (const dirent* entry = readdir(folder)) {
-    pid_t id = 0;
-    if (!absl::SimpleAtoi(entry->d_name, &id) ||
-        std::ranges::count(skipped, id, &Descendant::id) > 0) {
-      continue;
+  std::vector<Descendant> found;
+  for (size_t i = 0; i <= found.size(); ++i) {
+    for (const pid_t id : ChildrenOf(i == 0 ? root : found[i - 1].id)) {
+      if (std::ranges::count(skipped, id, &Descendant::id) == 0)
+        found.push_back({.id = id, .group = getpgid(id)});
     }
-    if (const auto process = ReadProcess(id)) children[process->parent].push_back(*process);
-  }
-  closedir(folder);
-  std::vector<Descendant> found = std::move(children[root]);
-  for (size_t i = 0; i < found.size(); ++i) {
-    const auto below = children.extract(found[i].id);
-    if (!below.empty()) found.insert(found.end(), below.mapped().begin(), below.mapped().end());
   }
   return found;
 }

@@ -117,9 +117,11 @@ absl::StatusOr<Ending> RunWhileHeld(const LockHandle& lock, const LockArguments&
 
 absl::StatusOr<Ending> LockAndRun(Context& context, LockArguments arguments) {
   if (!CanFindDescendants()) {
-    return MakeError(ErrorKind::kValidation,
-                     "/proc does not show this process, so the command's descendants could outlive "
-                     "the lock; mount it with `mount -t proc proc /proc`");
+    return MakeError(
+        ErrorKind::kValidation,
+        "/proc does not show this process and its children, so the command's "
+        "descendants could outlive the lock; mount it with `mount -t proc proc /proc`, "
+        "on a kernel with CONFIG_PROC_CHILDREN");
   }
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   ASSIGN_OR_RETURN(const LockTable locks, connection->OpenLocks(arguments.table));

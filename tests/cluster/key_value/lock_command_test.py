@@ -1,5 +1,6 @@
 """Protects the command of `ringctl lock`: it gets terminals and signals as under flock, and ends with its lock."""
 
+import contextlib
 import os
 import pty
 import select
@@ -20,6 +21,22 @@ ESCAPING = """trap '' TERM
 timeout 600 sh -c 'trap "" TERM; echo $$; exec sleep 600' &
 (setsid sh -c 'echo $$; exec sleep 600' &)
 wait"""
+AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
+# Like ssh-agent, it leaves a daemon that may not be traced (PR_SET_DUMPABLE). That one has a child of its own.
+HIDDEN = """import ctypes, os, time
+ready, report = os.pipe()
+if os.fork() == 0:
+    ctypes.CDLL(None).prctl(4, 0)
+    if os.fork() == 0: os.write(report, b"%d\\n" % os.getpid())
+    time.sleep(600)
+os.write(1, os.read(ready, 32))"""
+
+
+def end(descriptor: int) -> None:
+    """Kills the process of a pidfd, which only a failed test leaves running."""
+    with contextlib.suppress(ProcessLookupError):
+        signal.pidfd_send_signal(descriptor, signal.SIGKILL)
+    os.close(descriptor)
 
 
 def status_of(process: int) -> list[str]:
@@ -171,12 +188,27 @@ while True: print(signal.sigwait(numbers).name, flush=True)"""
                     self.assertIn("so its command was ended", holder.stderr.read())
 
     def test_the_command_ends_with_both_processes(self):
-        holder = self.start("both", "--", "sh", "-c", "echo $PPID $$; exec sleep 600")
-        guard, command = map(int, holder.stdout.readline().split())
-        for number in (signal.SIGSTOP, signal.SIGKILL):
-            for process in (holder.pid, guard):
-                os.kill(process, number)
-        self.await_end(command)
+        for name, launcher in (("both", []), ("both, as another user", AS_NOBODY)):
+            holder = self.start(name, "--", *launcher, "sh", "-c", "echo $PPID $$; exec sleep 600")
+            guard, command = map(int, holder.stdout.readline().split())
+            self.addCleanup(end, os.pidfd_open(command))
+            for number in (signal.SIGSTOP, signal.SIGKILL):
+                for process in (holder.pid, guard):
+                    os.kill(process, number)
+            self.await_end(command)
+
+    def test_a_descendant_that_proc_hides_ends_with_the_command(self):
+        # The program is passed as a descriptor, because that user may be unable to reach the build.
+        script = 'mount -t proc -o hidepid=2 proc /proc && exec "$@" 9< "$0"'
+        holder = self.enterContext(subprocess.Popen(
+            ["unshare", "--mount", "sh", "-c", script, RINGCTL, *AS_NOBODY, "/proc/self/fd/9", "lock", "hidden",
+             "/usr/bin/python3", "-c", HIDDEN], env={**self.environment, "HOME": "/nonexistent"}, cwd="/",
+            stdout=subprocess.PIPE))
+        self.addCleanup(holder.kill)
+        hidden = int(holder.stdout.readline())
+        with contextlib.suppress(ProcessLookupError):
+            self.addCleanup(end, os.pidfd_open(hidden))
+        self.assertEqual((holder.wait(WAIT_S), status_of(hidden)[0]), (0, "Z"))
 
     def test_the_descendants_end_with_the_command_and_the_callers_own_children_do_not(self):
         script = """sleep 600 > /dev/null & echo $!
