@@ -27,7 +27,7 @@ HIDDEN = """import ctypes, os, time
 ready, report = os.pipe()
 if os.fork() == 0:
     ctypes.CDLL(None).prctl(4, 0)
-    if os.fork() == 0: os.write(report, b"%d\\n" % os.getpid())
+    if os.fork() == 0: os.write(report, b"%d %d\\n" % (os.getppid(), os.getpid()))
     time.sleep(600)
 os.write(1, os.read(ready, 32))"""
 
@@ -205,10 +205,11 @@ while True: print(signal.sigwait(numbers).name, flush=True)"""
              "/usr/bin/python3", "-c", HIDDEN], env={**self.environment, "HOME": "/nonexistent"}, cwd="/",
             stdout=subprocess.PIPE))
         self.addCleanup(holder.kill)
-        hidden = int(holder.stdout.readline())
-        with contextlib.suppress(ProcessLookupError):
-            self.addCleanup(end, os.pidfd_open(hidden))
-        self.assertEqual((holder.wait(WAIT_S), status_of(hidden)[0]), (0, "Z"))
+        hidden = [int(word) for word in holder.stdout.readline().split()]
+        for process in hidden:
+            with contextlib.suppress(ProcessLookupError):
+                self.addCleanup(end, os.pidfd_open(process))
+        self.assertEqual((holder.wait(WAIT_S), [status_of(each)[0] for each in hidden]), (0, ["Z", "Z"]))
 
     def test_the_descendants_end_with_the_command_and_the_callers_own_children_do_not(self):
         script = """sleep 600 > /dev/null & echo $!
