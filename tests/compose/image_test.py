@@ -25,7 +25,8 @@ class ImageTest(unittest.TestCase):
         cluster = cls.enterClassContext(ComposeCluster(cls.engine))
         cluster.copy_programs()
         cls.checkout = cluster.checkout
-        cls.engine.build("-f", "deploy/docker/Dockerfile", "--target", "prebuilt", "-t", IMAGE, ".", folder=cls.checkout)
+        cls.engine.build("-f", "deploy/docker/Dockerfile", "--target", "prebuilt", "-t", IMAGE, ".",
+                         folder=cls.checkout)
         cls.addClassCleanup(cls.engine.docker, "rmi", "--force", "--no-prune", IMAGE)
 
     def setUp(self) -> None:
@@ -68,7 +69,7 @@ class ImageTest(unittest.TestCase):
         container = self.start(f"-v{stat}:/usr/local/bin/stat", IMAGE, "--data=/var/lib/ringleader/own")
         for figures in ("999 4096 -1 7", "999 4096 18446744073709551615 7", "-1 4096 0 0"):
             await_that(figures, lambda: self.is_healthy(container, f"-eFIGURES={figures}"))
-        for figures in ("999 4096 0 7", "9 4096 -1 7"):
+        for figures in ("999 4096 0 7", "9 4096 -1 7", "0 4194304 -1 7"):
             self.assertFalse(self.is_healthy(container, f"-eFIGURES={figures}"), figures)
 
     def test_the_context_has_no_secrets(self) -> None:
