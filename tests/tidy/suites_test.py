@@ -44,7 +44,7 @@ class SuitesTest(unittest.TestCase):
     def test_small_suites_install_little(self) -> None:
         self.assertEqual(packages_of(*(group for suite in QUICK for group in suite.groups())), packages_of())
         tidy = next(suite for suite in SUITES if suite.name == "tidy")
-        self.assertEqual(packages_of(*tidy.groups()), {"clang-format", "git"})
+        self.assertEqual(packages_of(*tidy.groups()), {"acl", "clang-format", "git"})
 
     def test_the_default_tier_starts_with_unit_tests_and_needs_only_two_more_packages(self) -> None:
         default = [suite for suite in SUITES if suite.tier == Tier.DEFAULT]
