@@ -5,7 +5,9 @@
 #include <cstdint>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
+#include "client/protocol/split_reason.h"
 #include "common/net/link_report.h"
 #include "dynamodb/json_writer.h"
 
@@ -97,11 +99,30 @@ void WriteReplicas(const meta::Partition& partition, bool voter, JsonWriter& jso
   json.End();
 }
 
+// The report counts a node's replicas for 10 s after the node has disconnected. Whether they still
+// form a quorum is not known meanwhile.
+const char* StateOf(const meta::Partition& partition, const meta::PartitionHealth& health,
+                    const absl::flat_hash_set<uint64_t>& connected_nodes) {
+  if (!health.has_quorum()) return "no quorum";
+  uint32_t voters = 0;
+  uint32_t connected = 0;
+  for (const meta::Replica& replica : partition.replicas()) {
+    voters += replica.voter() ? 1 : 0;
+    connected += replica.voter() && connected_nodes.contains(replica.node()) ? 1 : 0;
+  }
+  if (2 * connected <= voters) return "unknown";
+  return std::min(connected, health.replicas_alive()) < health.replicas_wanted()
+             ? "under-replicated"
+             : "healthy";
+}
+
 // The map and the status are read at different moments, so a partition may lack a health report.
 void WritePartitions(const meta::MapUpdate& map, const meta::StatusResponse& status,
                      JsonWriter& json) {
   absl::flat_hash_map<uint64_t, const meta::PartitionHealth*> reports;
   for (const meta::PartitionHealth& each : status.partitions()) reports[each.partition()] = &each;
+  absl::flat_hash_set<uint64_t> connected;
+  for (const meta::NodeUsage& each : status.node_usage()) connected.insert(each.node());
   json.Array("partitions");
   for (const meta::Partition& partition : map.partitions()) {
     json.Object().Text("id", absl::StrCat(partition.id()));
@@ -113,10 +134,8 @@ void WritePartitions(const meta::MapUpdate& map, const meta::StatusResponse& sta
     const bool is_known = found != reports.end();
     const meta::PartitionHealth& health =
         is_known ? *found->second : meta::PartitionHealth::default_instance();
-    json.Text("state", !is_known                                            ? "unknown"
-                       : !health.has_quorum()                               ? "no quorum"
-                       : health.replicas_alive() < health.replicas_wanted() ? "under-replicated"
-                                                                            : "healthy");
+    json.Text("state", is_known ? StateOf(partition, health, connected) : "unknown");
+    json.Text("splitFor", client::SplitReasonText(partition.split_for()));
     WriteUsage(health.bytes(), health.load(), json.Text("moving", health.moving()));
     json.End();
   }
@@ -163,6 +182,10 @@ std::string ClusterJson(const meta::MapUpdate& map,
   json.End().Array("warnings");
   for (const std::string& warning : known.warnings()) json.Text(warning);
   json.End();
+  if (known.has_tolerance()) {
+    json.Object("tolerance").Integer("nodes", known.tolerance().nodes());
+    json.Integer("coordinators", known.tolerance().coordinators()).End();
+  }
   WriteCoordinators(known, json);
   WriteGateways(known, json);
   WriteNodes(map, known, json);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "access/iam/authenticator.h"
 #include "common/base/status.h"
@@ -13,6 +14,7 @@
 #include "gateway/console/activity_calls.h"
 #include "gateway/console/assets.h"
 #include "gateway/console/cluster_json.h"
+#include "gateway/console/item_calls.h"
 #include "gateway/console/job_calls.h"
 #include "gateway/console/redis_keys.h"
 #include "gateway/console/region_calls.h"
@@ -93,7 +95,8 @@ absl::StatusOr<access::CallerPtr> Authenticate(const Sources& sources, const Htt
 HttpResponse SessionPage(const Sources& sources, const HttpRequest& request,
                          const std::string& request_id) {
   dynamodb::JsonWriter json;
-  json.Boolean("secured", request.is_tls);
+  json.Boolean("secured", request.is_tls)
+      .Integer("timeMs", sources.door.clock().WallMicros() / 1000);
   if (request.method == "POST" && request.is_tls) {
     const auto caller = Authenticate(sources, request, request_id, kSignIn);
     if (!caller.ok()) return ErrorPage(caller.status());
@@ -159,6 +162,7 @@ void ServeCall(const Sources& sources, const HttpRequest& request, const std::st
   if (!caller.ok()) return respond(ErrorPage(caller.status()));
   auto* run = action == kRedisRead ? RunRedisCall : RunJobCall;
   if (ActionOfTriggerCall(method).has_value()) run = RunTriggerCall;
+  if (IsItemCall(method)) run = RunItemCall;
   if (action == kListRegions) run = RunListRegions;
   if (action == kDescribeCluster) run = RunInspect;
   if (action == kDescribeCache) run = RunListCacheClients;
@@ -190,6 +194,7 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
     const absl::string_view method = absl::StripPrefix(request.path(), "/console/");
     std::optional<std::string> action = method == "redis" ? kRedisRead : ActionOfJobCall(method);
     if (!action.has_value()) action = ActionOfTriggerCall(method);
+    if (IsItemCall(method)) action = absl::StrCat("dynamodb:", method);
     if (method == "ListRegions") action = kListRegions;
     if (method == "Inspect") action = kDescribeCluster;
     if (method == "ListCacheClients") action = kDescribeCache;

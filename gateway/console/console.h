@@ -2,12 +2,13 @@
 // requests under /console, after it has checked their Host and Origin:
 //
 //   GET  /console/FILE     the page's files; they hold nothing of the cluster and need no login
-//   GET  /console/session  whether calls on this connection must be signed
+//   GET  /console/session  whether calls on this connection must be signed, and the time of day
 //   POST /console/session  the caller's ARN; it needs a valid signature and no permission
 //   POST /console/cluster  the cluster's state (cluster_json.h); ringleader:DescribeCluster
 //   POST /console/redis    Redis keys and values (redis_keys.h)
 //   POST /console/METHOD   a call on jobs, schedules or backups (job_calls.h), on triggers
-//                          (trigger_calls.h) or on regions (region_calls.h)
+//                          (trigger_calls.h), on regions (region_calls.h) or on an item
+//                          (item_calls.h)
 //
 // Calls over TLS are signed with Signature Version 4 for the service "ringleader". Errors have the
 // form of the DynamoDB API. The page uses that API for tables, items and backups.

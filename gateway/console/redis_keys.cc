@@ -1,5 +1,6 @@
 #include "gateway/console/redis_keys.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -145,16 +146,31 @@ std::vector<std::pair<std::string, std::string>> ElementsOf(const redis::Value::
   return elements;
 }
 
+// Returns the shown part in base64. The cut splits no character of UTF-8.
+std::string ShownPart(absl::string_view bytes) {
+  constexpr size_t kContinuationBytesMax = 3;
+  size_t size = std::min(bytes.size(), kShownBytesMax);
+  while (size < bytes.size() && size > kShownBytesMax - kContinuationBytesMax &&
+         (static_cast<unsigned char>(bytes[size]) & 0xc0) == 0x80) {
+    --size;
+  }
+  return absl::Base64Escape(bytes.substr(0, size));
+}
+
 // A value that is being shown, and the pages that have been read for it.
 struct ShownValue {
   redis::Value value;
   redis::PageSource pages{nullptr};
   size_t page_bytes = 0;
+  int64_t hides_before_ms = 0;  // 0 unless it is a hash with expired fields
   CallDone done;
 };
 
 // Reads one missing page at a time. If the value changes meanwhile, fewer elements are shown.
 void ShowValue(gateway::Worker& worker, const std::shared_ptr<ShownValue>& shown, bool may_read) {
+  // The count of hidden fields needs pages too, so it is repeated with each one.
+  if (shown->hides_before_ms != 0)
+    std::get<redis::Hash>(shown->value.data).HideExpired(shown->hides_before_ms);
   const auto elements = ElementsOf(shown->value.data);
   const redis::PageSource::Missing missing = shown->pages.TakeMissing();
   if (may_read && !missing.empty() && shown->page_bytes < kShownPageBytesMax) {
@@ -176,8 +192,8 @@ void ShowValue(gateway::Worker& worker, const std::shared_ptr<ShownValue>& shown
   json.Text("type", redis::TypeName(shown->value.data.index()));
   json.Integer("count", static_cast<int64_t>(shown->value.count())).Array("elements");
   for (const auto& [label, text] : elements) {
-    json.Object().Text("label", absl::Base64Escape(label.substr(0, kShownBytesMax)));
-    json.Text("value", absl::Base64Escape(text.substr(0, kShownBytesMax)));
+    json.Object().Text("label", ShownPart(label));
+    json.Text("value", ShownPart(text));
     json.Boolean("isCut", label.size() > kShownBytesMax || text.size() > kShownBytesMax).End();
   }
   shown->done(json.Finish());
@@ -191,9 +207,13 @@ void ShowKey(gateway::Worker& worker, int database, const data::v1::Response& re
   const absl::StatusOr<model::Item> item = model::DecodeItem(response.item());
   std::optional<redis::Value> value = item.ok() ? redis::ValueOf(database, *item) : std::nullopt;
   if (!value.has_value()) return done(UnreadableKey());
-  if (redis::IsExpired(value->expires_ms, response.time_us() / 1000)) return done(missing);
+  if (redis::IsExpired(value->ends_ms(), response.time_us() / 1000)) return done(missing);
   const auto shown = std::make_shared<ShownValue>();
   shown->value = *std::move(value);
+  if (shown->value.expiring_hash() != nullptr &&
+      redis::IsExpired(shown->value.changes_ms(), response.time_us() / 1000)) {
+    shown->hides_before_ms = response.time_us() / 1000;
+  }
   shown->done = std::move(done);
   for (redis::Tree& tree : shown->value.trees()) tree.ReadFrom(&shown->pages);
   ShowValue(worker, shown, /*may_read=*/true);
