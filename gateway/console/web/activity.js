@@ -1,7 +1,9 @@
 // The Activity page: the busiest tables and keys, and the slowest requests.
 
 import { inspect } from "./api.js";
-import { element, fill, find, formatNumber, formatTime, keepFresh, note, reporting, table } from "./dom.js";
+import { element, fill, find, formatNumber, formatTime, note, table } from "./dom.js";
+import { keepFresh } from "./page.js";
+import { storedText } from "./text.js";
 
 /**
  * The messages of inspection.proto.
@@ -25,7 +27,7 @@ const tableOf = (subject) => (subject?.index ? `${subject.table}/index/${subject
 /** @param {Subject} [subject] */
 function keyOf(subject) {
   if (!subject?.key) return element("span", "muted", subject?.keyIsHidden ? "hidden" : "–");
-  return element("span", "prose", subject.key + (subject.keyIsPartial ? "…" : ""));
+  return storedText(subject.key + (subject.keyIsPartial ? "…" : ""));
 }
 
 /** Uses the words of `ringctl slow`. @param {SlowRequest} request */
@@ -51,11 +53,9 @@ const RATES = [
   ["Throttled/s", (row) => formatNumber(row.throttled), "number"],
 ];
 
-export const openActivity = keepFresh("activity", async () => {
-  const asked = order.value;
-  const byThrottled = asked === "throttled";
+order.onchange = keepFresh("activity", async () => {
+  const byThrottled = order.value === "throttled";
   const { activity, processes } = await inspect({ top: true, slow: true, byThrottled });
-  if (order.value !== asked) return REFRESH_MS;
   const empty = `No ${byThrottled ? "throttled " : ""}requests in the last 30 seconds.`;
   const missing = processes.filter((each) => each.error).map((each) => each.name);
   fill("activity-missing", missing.length ? note(`These servers are not included: ${missing.join(", ")}.`) : "");
@@ -74,5 +74,3 @@ export const openActivity = keepFresh("activity", async () => {
   ], "No slow requests in the last 15 minutes."));
   return REFRESH_MS;
 });
-
-order.onchange = reporting(openActivity);

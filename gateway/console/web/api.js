@@ -7,10 +7,11 @@
  *   name: string, draining: boolean, symptom: string, freeBytes: number, replicasBehind: number,
  *   entriesBehind: number}} StorageNode
  * @typedef {Usage & {id: string, first: string, leader: number, voters: number[], learners: number[],
- *   state: "healthy" | "under-replicated" | "no quorum" | "unknown", moving: string}} Partition
+ *   state: "healthy" | "under-replicated" | "no quorum" | "unknown", moving: string, splitFor: string}} Partition
  * @typedef {object} Cluster
  * @property {number} version
  * @property {boolean} hasStatus Without a status, all usage is zero and `coordinators` is empty.
+ * @property {{nodes: number, coordinators: number}} [tolerance] How many more may fail.
  * @property {string[]} alarms
  * @property {string[]} warnings About backups, jobs and clocks.
  * @property {{id: number, name: string, address: string, version: string, leader: boolean,
@@ -27,6 +28,11 @@
  */
 
 const CALL_TIMEOUT_MS = 30_000;
+const CHECK_PAUSE_MS = 1000;
+const SILENCE_MS_MAX = 2500; // With the pause and the ticks of page.js, a hung server is noticed within 5 s.
+// The names of the calls that change nothing.
+const READ = /(^|[./])((Get|List|Describe)\w+|Scan|Query|SearchVectors|Inspect|cluster|redis)$/;
+const SILENT = `The server at ${location.host} does not answer. Check that it is running.`;
 // The server refuses changes that are signed for another region of a global table. No region has a capital letter.
 const REGION = "Console";
 export const ACCOUNT_ARN = "arn:aws:dynamodb:us-east-1:123456789012";
@@ -34,14 +40,37 @@ export const ACCOUNT_ARN = "arn:aws:dynamodb:us-east-1:123456789012";
 /** @type {{keyId: string, secret: CryptoKey, token: string} | undefined} */
 let credentials;
 
+let reads = new AbortController();
+/** By performance.now(): the last answer of any call, and the start of the check that has had none since. */
+let answeredMs = 0;
+/** @type {number | undefined} */
+let unansweredMs;
+let isChecking = false;
+let serverClockAheadMs = 0;
+
 export class ApiError extends Error {
-  /** @param {string} type @param {string} message */
+  /** @param {string} type such as AccessDeniedException @param {string} message */
   constructor(type, message) {
-    super(`${type}: ${message}`);
+    const words = type.replace(/Exception$/, "").replace(/(?<=[a-z])[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+    super(`${words === "Validation" ? "Invalid request" : words}: ${message}`);
     this.type = type;
-    /** Repeating the call cannot help, and each attempt would add a refusal to the audit trail. */
+    /** Repeating the call cannot help. */
     this.isRefusal = /AccessDenied|Signature|UnrecognizedClient|ExpiredToken|MissingAuthentication/.test(type);
   }
+}
+
+/** @param {unknown} error @param {string} type */
+export const hasType = (error, type) => error instanceof ApiError && error.type === type;
+
+/** A change has had no answer, or one that leaves its outcome open. */
+export class UnknownOutcome extends Error {}
+
+/** The error of a read that abandonReads has ended. Nobody waits for it, so it is not shown. */
+export class AbandonedRead extends Error {}
+
+export function abandonReads() {
+  reads.abort();
+  reads = new AbortController();
 }
 
 const encode = (/** @type {string} */ text) => new TextEncoder().encode(text);
@@ -76,26 +105,59 @@ async function sign(service, path, headers, body) {
   };
 }
 
-/** @param {string} path @param {RequestInit} request @returns {Promise<any>} */
-async function send(path, request) {
-  const response = await fetch(path, { ...request, signal: AbortSignal.timeout(CALL_TIMEOUT_MS) }).catch(() => {
-    throw new Error(`The server at ${location.host} does not answer, so a change may or may not have been made. ` +
-      "Check that it is running.");
-  });
+/** @param {string} path @param {RequestInit} request @param {boolean} isRead @returns {Promise<any>} */
+async function send(path, request, isRead) {
+  const failure = (/** @type {string} */ cause) =>
+    (isRead ? new Error(cause) : new UnknownOutcome(`${cause} A change may or may not have been made.`));
+  const signal = AbortSignal.any([AbortSignal.timeout(CALL_TIMEOUT_MS), ...request.signal ? [request.signal] : []]);
+  const { response, text } = await fetch(path, { ...request, signal })
+    .then(async (response) => ({ response, text: await response.text() }))
+    .catch(() => { throw request.signal?.aborted ? new AbandonedRead() : failure(SILENT); });
+  if (request.signal?.aborted) throw new AbandonedRead();
+  // A proxy answers in this way for a server that it cannot reach.
   if (!response.headers.get("content-type")?.includes("json")) {
-    throw new ApiError(`HTTP ${response.status}`, await response.text());
+    const detail = response.headers.get("content-type")?.includes("html") ? "" : ` ${text.trim()}`;
+    throw failure(`The server at ${location.host} answers with status ${response.status}.${detail}`);
   }
-  const answer = await response.json();
+  answeredMs = performance.now();
+  unansweredMs = undefined;
+  const answer = JSON.parse(text);
   if (response.ok) return answer;
-  throw new ApiError(String(answer.__type).replace(/.*#/, ""), answer.message ?? answer.Message ?? "");
+  const error = new ApiError(String(answer.__type).replace(/.*#/, ""), answer.message ?? answer.Message ?? "");
+  throw response.status >= 500 && !isRead ? failure(error.message.replace(/\.?$/, ".")) : error;
 }
 
 /** @param {string} service @param {string} path @param {Record<string, string>} headers */
-const post = async (service, path, headers = {}, body = "") =>
-  send(path, { method: "POST", headers: await sign(service, path, headers, body), body });
+async function post(service, path, headers = {}, body = "") {
+  const isRead = READ.test(headers["x-amz-target"] ?? path);
+  const signal = isRead ? reads.signal : undefined;
+  const signed = await sign(service, path, headers, body);
+  return send(path, { method: "POST", headers: signed, body, signal }, isRead || !body);
+}
 
 /** @returns {Promise<boolean>} */
-export const needsLogin = async () => (await send("/console/session", {})).secured;
+export async function needsLogin() {
+  const askedMs = Date.now();
+  const { secured, timeMs } = await send("/console/session", {}, true);
+  if (Date.now() - askedMs < SILENCE_MS_MAX) serverClockAheadMs = timeMs - Date.now();
+  return secured;
+}
+
+/** Returns the server's time of day, because the browser's clock may be wrong. */
+export const serverTimeMs = () => Date.now() + serverClockAheadMs;
+
+/** Asks the server for a sign of life, unless it has just given one. */
+export function checkServer() {
+  if (performance.now() - answeredMs < CHECK_PAUSE_MS) return;
+  unansweredMs ??= performance.now();
+  if (isChecking) return;
+  isChecking = true;
+  needsLogin().catch(() => {}).finally(() => { isChecking = false; }); // silentServer reports the failure.
+}
+
+/** Returns a sentence while the checks have no answer. */
+export const silentServer = () =>
+  (unansweredMs !== undefined && performance.now() - unansweredMs > SILENCE_MS_MAX ? SILENT : undefined);
 
 /**
  * Keeps the keys if the coordinator accepts them, and returns the caller's ARN.
@@ -134,6 +196,9 @@ export const inspect = (input) => post("ringleader", "/console/Inspect", {}, JSO
 /** @returns {Promise<import("./clients.js").Clients>} */
 export const listCacheClients = () => post("ringleader", "/console/ListCacheClients");
 
+/** Calls a method that item_calls.h serves. @param {string} method @param {object} input */
+export const itemCall = (method, input) => post("dynamodb", `/console/${method}`, {}, JSON.stringify(input));
+
 /** Makes a request of redis_keys.h. @param {object} input */
 export const readRedis = (input) => post("ringleader", "/console/redis", {}, JSON.stringify(input));
 
@@ -143,6 +208,9 @@ const operationsOf = (api) => (/** @type {string} */ operation, /** @type {objec
 
 export const dynamodb = operationsOf("DynamoDB_20120810");
 export const streams = operationsOf("DynamoDBStreams_20120810");
+
+/** @param {string} TableName @returns {Promise<import("./tables.js").Table>} */
+export const describeTable = async (TableName) => (await dynamodb("DescribeTable", { TableName })).Table;
 
 export async function listTables() {
   /** @type {string[]} */

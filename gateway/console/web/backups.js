@@ -1,11 +1,10 @@
 // The Backups page: alarms, histories, backups and schedules.
 
-import { ACCOUNT_ARN, ApiError, describeCluster, dynamodb, jobCall, listTables } from "./api.js";
-import {
-  badge, button, element, fill, find, formatBytes, formatTime, keepFresh, messageOf, note, reporting, table,
-} from "./dom.js";
-import { ask, askToDelete, field, input } from "./forms.js";
+import { ACCOUNT_ARN, describeCluster, dynamodb, jobCall, listTables } from "./api.js";
+import { alarm, badge, element, fill, find, formatSize, note, prose, table } from "./dom.js";
+import { ask, askToDelete, button, field, input, offer, reporting } from "./forms.js";
 import { createSchedule, enumText, scheduleTable } from "./jobs.js";
+import { fillIfAllowed, ifAllowed, keepFresh } from "./page.js";
 
 /**
  * Backup of coordinator.proto. Times are microseconds since 1970.
@@ -25,15 +24,28 @@ const UNITS_MS = { second: 1000, minute: 60_000, hour: 3_600_000, day: 86_400_00
 
 const tableChoice = find("backup-table", HTMLSelectElement);
 const nameInput = find("backup-name", HTMLInputElement);
+/** @type {string[]} */
+let tableNames = [];
+/** The table to choose once the tables are listed. @type {string | undefined} */
+let linkedTable;
+let isScheduleStarting = false;
 
 const arnOf = (/** @type {Backup} */ backup) => `${ACCOUNT_ARN}:table/${backup.table.name}/backup/${backup.id}`;
 const isAvailable = (/** @type {Backup} */ backup) => backup.state === "STATE_AVAILABLE";
+
+/** Returns the browser's local time with its offset, in the form that a restore accepts. @param {number} ms */
+function localTime(ms) {
+  const aheadMs = -60_000 * new Date(ms).getTimezoneOffset();
+  const offset = `${aheadMs < 0 ? "-" : "+"}${new Date(Math.abs(aheadMs)).toISOString().slice(11, 16)}`;
+  return new Date(ms + aheadMs).toISOString().replace("Z", offset);
+}
+
 /** @param {string} timeUs @param {(ms: number) => number} round */
-const isoTime = (timeUs, round) => new Date(round(Number(timeUs) / 1000)).toISOString();
+const isoTime = (timeUs, round) => localTime(round(Number(timeUs) / 1000));
 // Both ends are rounded inwards, so that they can be restored.
 const earliestOf = (/** @type {Backup} */ history) => isoTime(history.timeUs, Math.ceil);
 const latestOf = (/** @type {Backup} */ history) =>
-  [earliestOf(history), isoTime(history.latestUs, Math.floor)].sort()[1];
+  localTime(Math.max(Math.ceil(Number(history.timeUs) / 1000), Math.floor(Number(history.latestUs) / 1000)));
 
 /** @param {Backup} backup */
 function stateBadge(backup) {
@@ -44,8 +56,8 @@ function stateBadge(backup) {
 }
 
 /** @param {Backup} backup */
-const problemOf = ({ failure, inexact }) => element("span", "prose", failure, ...inexact.map((span) =>
-  ` The clocks disagreed from ${isoTime(span.afterUs, Math.floor)} to ${isoTime(span.beforeUs, Math.ceil)}.`));
+const problemOf = ({ failure, inexact }) => prose(failure + inexact.map((span) =>
+  ` The clocks disagreed from ${isoTime(span.afterUs, Math.floor)} to ${isoTime(span.beforeUs, Math.ceil)}.`).join(""));
 
 /**
  * @param {Backup} backup @param {string} title @param {(TargetTableName: string) => Promise<unknown>} restore
@@ -82,7 +94,7 @@ function restoreToTime(history) {
   const end = history.recording ? "now, or the word latest" : latestOf(history);
   askToRestore(history, `Restore ${history.table.name} to a time`, restore, field("Time", time),
     note(`Give a time from ${earliestOf(history)} to ${end}. ` +
-      `A time such as "5 minutes ago" counts from ${new Date(openedMs).toISOString()}, by this browser's clock.`));
+      `A time such as "5 minutes ago" counts from ${localTime(openedMs)}, by this browser's clock.`));
 }
 
 /** @param {Backup} backup */
@@ -99,7 +111,7 @@ const historyTable = (histories, formation) => table(histories, [
   ["Restorable from", (history) => (isAvailable(history) ? earliestOf(history) : "–")],
   ["Stored until", (history) => (isAvailable(history) ? latestOf(history) : "–")],
   ["Days kept", (history) => String(history.retentionDays), "number"],
-  ["Size", (history) => formatBytes(Number(history.bytes)), "number"],
+  ["Size", (history) => formatSize(Number(history.bytes)), "number"],
   ["Problem", problemOf],
   // The DynamoDB API restores by the table's name, which could select this cluster's table instead.
   ["", (history) => (![formation, "0"].includes(history.formation) ? "Of another cluster: use ringctl"
@@ -111,54 +123,48 @@ const backupTable = (backups) => table(backups, [
   ["Name", (backup) => backup.name],
   ["Table", (backup) => (backup.wholeCluster ? "whole cluster" : backup.table.name)],
   ["State", stateBadge],
-  ["Time", (backup) => (Number(backup.timeUs) ? formatTime(Number(backup.timeUs) / 1e6) : "–")],
-  ["Size", (backup) => formatBytes(Number(backup.bytes)), "number"],
+  ["Time", (backup) => (Number(backup.timeUs) ? isoTime(backup.timeUs, Math.floor) : "–")],
+  ["Size", (backup) => formatSize(Number(backup.bytes)), "number"],
   ["Problem", problemOf],
   ["", (backup) => (backup.wholeCluster || backup.state === "STATE_CREATING" ? "" : element("span", "",
     isAvailable(backup) ? button("Restore", () => restoreBackup(backup), backup.id) : "",
     button("Delete", () => deleteBackup(backup), backup.id))), "number"],
 ], "There are no backups.");
 
-/** The parts that the user's policies have refused since the page was opened. @type {Set<string>} */
-const refused = new Set();
-
-/** Fills a part that needs a permission of its own. @param {string} id @param {() => Promise<Node[]>} read */
-async function fillOptional(id, read) {
-  if (refused.has(id)) return;
-  try {
-    fill(id, ...await read());
-  } catch (error) {
-    if (error instanceof ApiError && error.isRefusal) refused.add(id);
-    fill(id, note(messageOf(error)));
-  }
-}
-
 /** @type {() => Promise<void>} */
 const showBackups = keepFresh("backups", async () => {
+  tableNames = await ifAllowed("ListTables", listTables) ?? [linkedTable ?? tableChoice.value].filter(Boolean);
+  offer(tableChoice, "Choose a table…", tableNames, linkedTable);
+  linkedTable = undefined;
   // The warnings come first, because they explain a location that cannot be listed.
-  await fillOptional("backup-warnings", async () => {
+  await fillIfAllowed("backup-warnings", async () => {
     const { hasStatus, warnings, alarms } = await describeCluster();
-    return (hasStatus ? warnings : alarms).map((warning) => element("p", "alarm warn", warning));
+    fill("backup-warnings", ...(hasStatus ? warnings : alarms).map((text) => alarm(text, "warn")));
   });
-  await fillOptional("schedule-list", async () => [await scheduleTable(showBackups)]);
+  await fillIfAllowed("schedule-list", async () => fill("schedule-list", await scheduleTable(showBackups)));
   /** @type {{backups: Backup[], formation: string}} */
   const { backups, formation } = await jobCall("ListBackups");
   backups.sort((a, b) => Number(b.timeUs) - Number(a.timeUs));
   fill("history-list", historyTable(backups.filter((backup) => backup.continuous), formation));
   fill("backup-list", backupTable(backups.filter((backup) => !backup.continuous)));
-  return backups.some((backup) => backup.state === "STATE_CREATING") ? BUSY_REFRESH_MS : IDLE_REFRESH_MS;
+  const isBusy = isScheduleStarting || backups.some((backup) => backup.state === "STATE_CREATING");
+  isScheduleStarting = false;
+  return isBusy ? BUSY_REFRESH_MS : IDLE_REFRESH_MS;
 });
 
-export async function openBackups() {
-  const names = await listTables().catch(() => []);
-  tableChoice.replaceChildren(...names.map((name) => new Option(name)));
-  find("create-schedule", HTMLButtonElement).onclick = () => createSchedule(names, async () => {
-    await showBackups();
-    setTimeout(showBackups, BUSY_REFRESH_MS); // The schedule's first backup starts a moment later.
-  });
-  refused.clear();
-  await showBackups();
+/** @param {string} [name] of the table to back up */
+export function openBackups(name = "") {
+  linkedTable = name;
+  offer(tableChoice, "Choose a table…", []);
 }
+
+function showNewSchedule() {
+  isScheduleStarting = true; // Its first backup starts a moment later.
+  return showBackups();
+}
+
+find("create-schedule", HTMLButtonElement).onclick =
+  reporting(() => createSchedule(tableNames, tableChoice.value, showNewSchedule));
 
 find("backup-form", HTMLFormElement).onsubmit = reporting(async () => {
   await dynamodb("CreateBackup", { TableName: tableChoice.value, BackupName: nameInput.value });

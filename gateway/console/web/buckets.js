@@ -1,11 +1,16 @@
 // The Buckets page, which shows keys and values as text. client/key_value/bucket_items.h has their format.
 
-import { dynamodb, listTables } from "./api.js";
-import { button, element, fill, find, formatTime, note, prose, reporting, table, textOf } from "./dom.js";
+import { ApiError, describeTable, dynamodb, listTables, serverTimeMs } from "./api.js";
+import { element, fill, find, formatTime, note, table } from "./dom.js";
+import { button, offer, reporting } from "./forms.js";
+import { ifAllowed, keepFresh } from "./page.js";
+import { decodeBytes, storedText } from "./text.js";
 
 /** @typedef {import("./items.js").Item} Item @typedef {import("./tables.js").Table} Table */
 
+const REFRESH_MS_PER_READ = 5000;
 const PAGE_KEYS = 50;
+const SAMPLED_ITEMS = 5;
 const READS_PER_PAGE_MAX = 200; // A prefix drops the keys of a hashed bucket, so one page can need many reads.
 const DESCRIBED_TABLES_MAX = 100; // Each costs one call. The further tables are offered unchecked.
 const CELL_CHARACTERS_MAX = 200;
@@ -15,30 +20,40 @@ const choice = find("bucket-name", HTMLSelectElement);
 const prefix = find("bucket-prefix", HTMLInputElement);
 const valueCard = find("bucket-value", HTMLElement);
 const nextPage = find("bucket-next", HTMLButtonElement);
-let newestRun = 0;
+/** Whether each table is a bucket, since the page was opened. @type {Map<string, boolean>} */
+const verdicts = new Map();
+/** What the page is to show. @type {{name?: string, wanted: string, start?: unknown, key?: string}} */
+let position = { wanted: "" };
+/** @type {Item[]} */
+let shownItems = [];
 
-/** Returns whether the table has the key of a hashed or an ordered bucket. @param {Table} described */
-export const isBucket = ({ KeySchema, AttributeDefinitions }) =>
-  ["key", "bucket,key"].includes(KeySchema.map((part) => part.AttributeName).join()) &&
-  AttributeDefinitions.some((each) => each.AttributeName === "key" && each.AttributeType === "S");
-
-/** @param {string} TableName @returns {Promise<Table>} */
-const describe = async (TableName) => (await dynamodb("DescribeTable", { TableName })).Table;
-
-/** @param {Item} item */
-const valueOf = ({ value }) => (value?.B === undefined ? value?.S ?? value?.N ?? "" : textOf(value.B));
-
-/** @param {Item} item */
-function hasExpired({ expires }) {
-  const passed = Date.now() / 1000 - Number(expires?.N);
-  return passed >= 0 && passed <= EXPIRED_FOR_SECONDS_MAX;
+/** Returns whether the table has the keys of a bucket, and no items or those of one. @param {Table} described */
+export async function isBucket({ TableName, TableStatus, KeySchema, AttributeDefinitions }) {
+  const keys = KeySchema.map(({ AttributeName }) =>
+    `${AttributeName}:${AttributeDefinitions.find((each) => each.AttributeName === AttributeName)?.AttributeType}`);
+  if (!["key:S", "bucket:S,key:S"].includes(keys.join()) || TableStatus !== "ACTIVE") return false;
+  /** @type {{Items: Item[]} | undefined} */
+  const sample = await ifAllowed(`Scan ${TableName}`, () => dynamodb("Scan", { TableName, Limit: SAMPLED_ITEMS }));
+  const isEntry = (/** @type {Item} */ item) => item.value && (keys.length === 1 || item.bucket.S === "keys");
+  return !sample?.Items.length || sample.Items.some(isEntry);
 }
 
 /** @param {Item} item */
-function showValue(item) {
-  fill("bucket-value", element("h2", "", item.key.S ?? ""), element("pre", "", valueOf(item)));
-  valueCard.hidden = false;
-  valueCard.focus();
+const valueOf = ({ value }) => (value?.B === undefined ? value?.S ?? value?.N ?? "" : decodeBytes(value.B));
+
+/** @param {Item} item */
+function hasExpired({ expires }) {
+  const passed = serverTimeMs() / 1000 - Number(expires?.N);
+  return passed >= 0 && passed <= EXPIRED_FOR_SECONDS_MAX;
+}
+
+/** @param {string} [key] */
+function showValue(key) {
+  const item = shownItems.find((each) => each.key.S === key);
+  position.key = item?.key.S;
+  valueCard.hidden = !item;
+  if (!item) return;
+  fill("bucket-value", element("h2", "", storedText(item.key.S ?? "")), element("pre", "", storedText(valueOf(item))));
 }
 
 /** @param {Table} described @param {string} wanted prefix @param {unknown} ExclusiveStartKey */
@@ -59,54 +74,75 @@ function readPage({ TableName, KeySchema }, wanted, ExclusiveStartKey) {
   });
 }
 
-/** @param {Table} described @param {string} wanted prefix @param {unknown} [start] */
-async function showKeys(described, wanted, start) {
-  const thisRun = ++newestRun;
-  valueCard.hidden = nextPage.hidden = true;
-  fill("bucket-keys");
+/** Returns the number of its reads. @param {Table} described */
+async function showKeys(described) {
+  const { name, wanted, start } = position;
   /** @type {Item[]} */
   const items = [];
   let next = start;
-  for (let reads = 0; reads === 0 || (next && items.length < PAGE_KEYS && reads < READS_PER_PAGE_MAX); ++reads) {
+  let reads = 0;
+  do {
     const page = await readPage(described, wanted, next);
-    if (thisRun !== newestRun) return;
     items.push(...page.Items.filter((/** @type {Item} */ item) => !hasExpired(item)));
     next = page.LastEvaluatedKey;
-  }
-  const shorten = (/** @type {string} */ text) =>
-    (text.length > CELL_CHARACTERS_MAX ? `${text.slice(0, CELL_CHARACTERS_MAX)}…` : text);
+  } while (++reads < READS_PER_PAGE_MAX && next && items.length < PAGE_KEYS);
+  shownItems = items;
   fill("bucket-keys", table(items, [
-    ["Key", ({ key }) => prose(key.S ?? "")],
-    ["Value", (item) => prose(shorten(valueOf(item)))],
+    ["Key", ({ key }) => storedText(key.S ?? "")],
+    ["Value", (item) => storedText(valueOf(item), CELL_CHARACTERS_MAX)],
     ["Expires", ({ expires }) => (expires?.N ? formatTime(Number(expires.N)) : "never")],
-    ["", (item) => button("View", () => showValue(item), item.key.S), "number"],
+    ["", ({ key }) => button("View", () => { showValue(key.S); valueCard.focus(); }, key.S), "number"],
   ], next ? "No key has matched so far. The next page continues the search."
     : start ? "There are no more keys." : "No key was found."));
+  showValue(position.key);
   nextPage.hidden = !next;
-  nextPage.onclick = reporting(() => showKeys(described, wanted, next));
+  nextPage.onclick = () => moveTo({ name, wanted, start: next });
+  return reads;
 }
 
-/** A user who may not list tables can still open a bucket by its link. @param {string} [name] */
-export async function openBuckets(name) {
-  const thisRun = ++newestRun;
-  const form = find("bucket-form", HTMLFormElement);
+/** A user who may not list tables can still open a bucket by its link. */
+async function listBuckets() {
+  const names = await ifAllowed("ListTables", listTables);
+  await Promise.all((names ?? []).slice(0, DESCRIBED_TABLES_MAX).filter((name) => !verdicts.has(name)).map((name) =>
+    describeTable(name).then(async (described) => {
+      if (described.TableStatus === "ACTIVE") verdicts.set(name, await isBucket(described));
+    }).catch((error) => {
+      if (!(error instanceof ApiError) || !error.isRefusal && error.type !== "ResourceNotFoundException") throw error;
+      verdicts.set(name, false);
+    })));
+  return names?.filter((name, i) => verdicts.get(name) ?? i >= DESCRIBED_TABLES_MAX);
+}
+
+const refresh = keepFresh("buckets", async () => {
+  const buckets = await listBuckets();
+  position.name ??= buckets?.find((name) => verdicts.get(name));
+  const { name } = position;
+  offer(choice, "Choose a bucket…", buckets ?? (name ? [name] : []), name);
+  if (!name) {
+    fill("bucket-keys", note(buckets ? "No bucket was found. `ringctl kv put BUCKET KEY VALUE` creates one."
+      : "You may not list the tables. Add a bucket's name to the address, as in #buckets/settings."));
+    return REFRESH_MS_PER_READ;
+  }
+  const described = await describeTable(name);
+  if (!verdicts.get(name) && !await isBucket(described)) {
+    throw new Error(`The table ${name} is not a bucket. The Items page shows its items.`);
+  }
+  return REFRESH_MS_PER_READ * await showKeys(described);
+});
+
+/** @param {typeof position} next */
+function moveTo(next) {
+  position = next;
+  refresh();
+}
+
+/** @param {string} [name] */
+export function openBuckets(name) {
+  position = { name, wanted: prefix.value = "" };
+  verdicts.clear();
   valueCard.hidden = nextPage.hidden = true;
-  form.onsubmit = reporting(() => {});
   fill("bucket-keys");
-  const names = await listTables().catch(() => []);
-  const checks = await Promise.all(
-    names.slice(0, DESCRIBED_TABLES_MAX).map((each) => describe(each).then(isBucket, () => false)));
-  const buckets = names.filter((_, i) => checks[i] ?? true);
-  const opened = name ?? names[checks.indexOf(true)];
-  if (thisRun !== newestRun) return;
-  choice.replaceChildren(new Option("Choose a bucket…", ""), ...buckets.map((each) => new Option(each)));
-  if (!opened) return fill("bucket-keys", note("`ringctl kv put BUCKET KEY VALUE` creates a bucket."));
-  choice.value = opened;
-  const described = await describe(opened);
-  if (thisRun !== newestRun) return;
-  if (!isBucket(described)) throw new Error(`The table ${opened} is not a bucket. The Items page shows its items.`);
-  form.onsubmit = reporting(() => showKeys(described, prefix.value));
-  await showKeys(described, prefix.value);
 }
 
+find("bucket-form", HTMLFormElement).onsubmit = reporting(() => moveTo({ name: position.name, wanted: prefix.value }));
 choice.onchange = () => { location.hash = `buckets/${choice.value}`; };

@@ -1,7 +1,9 @@
 // The Clients page: the caching clients for which writes have waited longest.
 
 import { listCacheClients } from "./api.js";
-import { element, fill, formatNumber, keepFresh, note, table } from "./dom.js";
+import { element, fill, formatNumber, note, table } from "./dom.js";
+import { keepFresh } from "./page.js";
+import { storedText } from "./text.js";
 
 /**
  * The messages of cache_clients.proto.
@@ -19,10 +21,10 @@ function stateOf({ sessions, blockedSessions, probationSeconds }) {
   return probationSeconds ? `probation, ${probationSeconds} s` : "ok";
 }
 
-export const openClients = keepFresh("clients", async () => {
+keepFresh("clients", async () => {
   const { clients, total, failures } = await listCacheClients();
   fill("client-list", table(clients, [
-    ["Client", (row) => element("div", "prose", row.name || "–", element("div", "muted", row.id))],
+    ["Client", (row) => element("div", "prose", storedText(row.name || "–"), element("div", "muted", row.id))],
     ["State", stateOf],
     ["Leases", (row) => formatNumber(Number(row.leases)), "number"],
     ["Waits", (row) => formatNumber(Number(row.waits)), "number"],

@@ -1,43 +1,70 @@
 // The Overview and Partitions pages.
 
+import { describeCluster } from "./api.js";
 import { showCharts } from "./charts.js";
 import {
-  badge, element, fill, find, formatBytes, formatCount, formatNumber, formatTime, note, swatch, table,
+  alarm, badge, element, fill, find, formatCount, formatNumber, formatSize, formatTime, note, swatch, table,
 } from "./dom.js";
-import { arcsOf, loadOf, nodeColor, nodeName, showRing } from "./ring.js";
+import { keepFresh } from "./page.js";
+import { arcsOf, isServing, loadOf, nodeColor, nodeName, showRing } from "./ring.js";
 
 /** @typedef {import("./api.js").Cluster} Cluster @typedef {import("./api.js").Partition} Partition */
 
+const REFRESH_MS = 2000;
+const REFRESH_MS_PER_PARTITION = 2; // The answer grows with the map, so a large cluster is read less often.
 const PARTITION_ROWS_MAX = 256;
 const ROUND_TRIP_COLUMNS_MAX = 10;
 
-/** @param {Cluster} cluster @returns {[string, (usage: import("./api.js").Usage) => string, "number"][]} */
-const usageColumns = ({ hasStatus }) => [
-  ["Reads/s", (usage) => (hasStatus ? formatNumber(usage.reads) : "–"), "number"],
-  ["Writes/s", (usage) => (hasStatus ? formatNumber(usage.writes) : "–"), "number"],
-  ["Size", (usage) => (hasStatus ? formatBytes(usage.bytes) : "–"), "number"],
+/** The last answer. @type {Cluster | undefined} */
+let lastRead;
+
+/** Returns the pause after a read of the cluster's state. @param {Cluster} [cluster] */
+export const pauseAfter = (cluster) =>
+  Math.max(REFRESH_MS, REFRESH_MS_PER_PARTITION * (cluster?.partitions.length ?? 0));
+
+/**
+ * @template {import("./api.js").Usage} Row
+ * @param {(row: Row) => boolean} isKnown @returns {[string, (row: Row) => string, "number"][]}
+ */
+const usageColumns = (isKnown) => [
+  ["Reads/s", (row) => (isKnown(row) ? formatNumber(row.reads) : "–"), "number"],
+  ["Writes/s", (row) => (isKnown(row) ? formatNumber(row.writes) : "–"), "number"],
+  ["Flushed", (row) => formatSize(row.bytes), "number"],
 ];
 
 /** @param {string} kind @param {{id: number, name: string}} server */
 const serverLabel = (kind, { id, name }) => (name ? `${name} (id ${id})` : `${kind} ${id}`);
 
+/** @param {Cluster} cluster @returns {[text: string, tone: string]} */
+function statusOf({ alarms, warnings, partitions, hasStatus }) {
+  if (alarms.length) return [formatCount(alarms.length, "alarm"), "bad"];
+  if (!hasStatus) return ["Unknown", "warn"];
+  if (partitions.length === 0 || partitions.some(({ state }) => state === "no quorum")) return ["Not serving", "bad"];
+  return warnings.length ? [formatCount(warnings.length, "warning"), "warn"] : ["Healthy", "good"];
+}
+
 /** @param {Cluster} cluster */
-function showTiles({ alarms, warnings, nodes, coordinators, partitions, hasStatus }) {
+function showTiles(cluster) {
+  const { nodes, coordinators, partitions, hasStatus, tolerance } = cluster;
   const tile = (/** @type {string} */ title, /** @type {string} */ value, tone = "") =>
     element("div", "card", element("span", "muted", title), element("strong", tone, value));
   const known = (/** @type {string} */ value) => (hasStatus ? value : "–");
-  const alive = (/** @type {{alive: boolean}[]} */ all) =>
-    `${all.filter((each) => each.alive).length} of ${all.length}`;
+  /** @param {string} title @param {{alive: boolean}[]} all @param {number} [tolerated] */
+  function serverTile(title, all, tolerated) {
+    const view = tile(title, known(`${all.filter((each) => each.alive).length} of ${all.length}`));
+    if (hasStatus && tolerated !== undefined) view.append(note(`${formatCount(tolerated, "more failure")} tolerated`));
+    return view;
+  }
   const healthy = partitions.filter((partition) => partition.state === "healthy").length;
+  const load = nodes.some((node) => node.alive)
+    ? formatNumber(nodes.reduce((sum, node) => sum + loadOf(node), 0)) : "–";
   fill("tiles",
-    alarms.length ? tile("Status", formatCount(alarms.length, "alarm"), "bad")
-      : warnings.length ? tile("Status", formatCount(warnings.length, "warning"), "warn")
-        : tile("Status", "Healthy", "good"),
-    tile("Nodes up", known(alive(nodes))),
-    tile("Coordinators up", known(alive(coordinators))),
+    tile("Status", ...statusOf(cluster)),
+    serverTile("Nodes up", nodes, tolerance?.nodes),
+    serverTile("Coordinators up", coordinators, tolerance?.coordinators),
     tile("Healthy partitions", known(`${formatNumber(healthy)} of ${formatNumber(partitions.length)}`)),
-    tile("Requests/s at nodes", known(formatNumber(nodes.reduce((sum, node) => sum + loadOf(node), 0)))),
-    tile("Flushed data, all replicas", known(formatBytes(nodes.reduce((sum, node) => sum + node.bytes, 0)))));
+    tile("Requests/s at nodes", known(load)),
+    tile("Flushed data, all replicas", known(formatSize(nodes.reduce((sum, node) => sum + node.bytes, 0)))));
 }
 
 /** The servers with the worst links come first, so a large cluster shows their columns. @param {Cluster} cluster */
@@ -46,7 +73,8 @@ function showRoundTrips({ roundTrips }) {
   const targets = [...new Set(roundTrips.map((link) => link.to))].slice(0, ROUND_TRIP_COLUMNS_MAX).sort();
   const cell = (/** @type {string} */ from, /** @type {string} */ to) => {
     const link = links.get(`${from}\n${to}`);
-    return link?.fault ? badge(link.fault, "bad") : link?.ms ? `${link.ms.toFixed(1)} / ${link.slowMs.toFixed(1)}` : "–";
+    return link?.fault ? badge(link.fault, "bad")
+      : link?.ms ? `${link.ms.toFixed(1)} / ${link.slowMs.toFixed(1)}` : "–";
   };
   /** @type {[string, (from: string) => Node | string, "number"][]} */
   const columns = targets.map((to) => [to, (from) => cell(from, to), "number"]);
@@ -56,11 +84,10 @@ function showRoundTrips({ roundTrips }) {
 }
 
 /** @param {Cluster} cluster */
-export function showOverview(cluster) {
+function showOverview(cluster) {
   const count = (/** @type {(partition: Partition) => boolean} */ matches) =>
     formatNumber(cluster.partitions.filter(matches).length);
-  fill("alarms", ...cluster.alarms.map((alarm) => element("p", "alarm", alarm)),
-    ...cluster.warnings.map((warning) => element("p", "alarm warn", warning)));
+  fill("alarms", ...cluster.alarms.map((text) => alarm(text)), ...cluster.warnings.map((text) => alarm(text, "warn")));
   showTiles(cluster);
   showRing(cluster);
   showCharts(cluster);
@@ -75,8 +102,8 @@ export function showOverview(cluster) {
     ["Zone", (node) => node.zone || "–"],
     ["Replicas", ({ id }) => count((each) => each.voters.includes(id) || each.learners.includes(id)), "number"],
     ["Leaders", ({ id }) => count((each) => each.leader === id), "number"],
-    ...usageColumns(cluster),
-    ["Free", (node) => (node.freeBytes ? formatBytes(node.freeBytes) : "–"), "number"],
+    ...usageColumns((/** @type {import("./api.js").StorageNode} */ node) => node.alive),
+    ["Free", (node) => formatSize(node.freeBytes), "number"],
     ["Build", (node) => node.version],
   ], "No node has registered."));
   fill("coordinators", table(cluster.coordinators, [
@@ -89,8 +116,8 @@ export function showOverview(cluster) {
     ["Gateway", (each) => each.name],
     ["State", ({ alive, trouble }) =>
       !alive ? badge("unresponsive", "bad") : trouble ? badge("not ready", "warn") : badge("ready", "good")],
-    ["Connections", (each) => formatNumber(each.connections), "number"],
-    ["Requests/s", (each) => formatNumber(each.requests), "number"],
+    ["Connections", (each) => (each.alive ? formatNumber(each.connections) : "–"), "number"],
+    ["Requests/s", (each) => (each.alive ? formatNumber(each.requests) : "–"), "number"],
     ["Build", (each) => each.version],
     ["Cause", (each) => each.trouble || "–"],
   ], cluster.hasStatus ? "No ring-gateway is running." : "The gateways' state is unknown."));
@@ -105,7 +132,7 @@ const WEIGHTS = {
 };
 
 /** @param {Cluster} cluster */
-export function showPartitions(cluster) {
+function showPartitions(cluster) {
   const weight = WEIGHTS[find("partition-order", HTMLSelectElement).value];
   const all = arcsOf(cluster.partitions).map(({ partition, start, end }) => ({ ...partition, share: end - start }));
   const rows = all.sort((a, b) => weight(b) - weight(a)).slice(0, PARTITION_ROWS_MAX);
@@ -116,15 +143,29 @@ export function showPartitions(cluster) {
     ["First token", (row) => element("code", "", row.first)],
     ["Share", (row) => `${Number((100 * row.share).toPrecision(3))}%`, "number"],
     ["Leader", (row) => (row.leader ? swatch(nodeColor(cluster, row.leader), nodeName(cluster, row.leader)) : "–")],
-    ["On nodes", (row) => [...row.voters.map(nameOf), ...row.learners.map((id) => `${nameOf(id)} (learner)`)].join(", ")],
-    ...usageColumns(cluster),
+    ["On nodes", (row) =>
+      [...row.voters.map(nameOf), ...row.learners.map((id) => `${nameOf(id)} (learner)`)].join(", ")],
+    ...usageColumns(isServing),
+    ["Split for", (row) => row.splitFor || "–"],
     ["Move", (row) => row.moving || "–"],
   ], "The cluster has no partitions yet."),
   rows.length < all.length ? note(`Showing ${rows.length} of ${formatNumber(all.length)} partitions.`) : "");
+  const reasons = new Map(cluster.partitions.map(({ id, splitFor }) => [id, splitFor]));
   fill("splits", table(cluster.splits, [
     ["Time", (split) => formatTime(split.time)],
     ["Parent", (split) => split.parent],
     ["Children", (split) => `${split.lower}, ${split.upper}`],
     ["At token", (split) => element("code", "", split.token)],
+    ["Split for", (split) => reasons.get(split.lower) || reasons.get(split.upper) || "–"],
   ], "No partition has been split."));
 }
+
+/** @param {(cluster: Cluster) => void} show */
+const reading = (show) => async () => {
+  show(lastRead = await describeCluster());
+  return pauseAfter(lastRead);
+};
+
+keepFresh("overview", reading(showOverview),
+  () => lastRead && showTiles({ ...lastRead, hasStatus: false, alarms: [] }));
+find("partition-order", HTMLSelectElement).onchange = keepFresh("partitions", reading(showPartitions));

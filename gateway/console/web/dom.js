@@ -1,7 +1,5 @@
 // Builds elements and formats figures. Strings become text nodes here and are never parsed as markup.
 
-import { ApiError } from "./api.js";
-
 /** @typedef {Node | string} Content */
 
 /**
@@ -46,16 +44,6 @@ export function element(tag, className, ...children) {
 /** @param {string} text @param {string} fragment */
 export const link = (text, fragment) => Object.assign(element("a", "", text), { href: `#${fragment}` });
 
-/**
- * `subject` identifies the object of the action, so that `fill` tells buttons with the same text apart.
- * @param {string} text @param {() => unknown} action
- */
-export function button(text, action, subject = "") {
-  const made = Object.assign(element("button", "", text), { onclick: reporting(action) });
-  made.dataset.subject = subject;
-  return made;
-}
-
 /** @param {string} text @param {"good" | "warn" | "bad"} tone */
 export const badge = (text, tone) => element("span", `badge ${tone}`, text);
 
@@ -63,11 +51,18 @@ export const badge = (text, tone) => element("span", `badge ${tone}`, text);
 export const statusBadge = (status) =>
   badge(status.toLowerCase(), status === "ACTIVE" || status === "AVAILABLE" ? "good" : "warn");
 
-/** @param {string} text */
-export const note = (text) => element("p", "muted", text);
+/** Shows the commands that a message names in backticks as code. @param {string} text */
+export const sentence = (text) => element("span", "", ...text.split(/`((?:ring|--|df |docker |ulimit )[^`]*)`/)
+  .map((part, i) => (i % 2 ? element("code", "", part) : part)));
 
-/** Returns text that may wrap. @param {string} text */
-export const prose = (text) => element("span", "prose", text);
+/** @param {string} text */
+export const note = (text) => element("p", "muted", sentence(text));
+
+/** @param {string} text */
+export const alarm = (text, tone = "") => element("p", `alarm ${tone}`, sentence(text));
+
+/** Returns a message that may wrap. @param {string} text */
+export const prose = (text, width = "") => (text ? element("span", `prose ${width}`, sentence(text)) : "");
 
 /** @param {string} color @param {string} text */
 export function swatch(color, text) {
@@ -79,14 +74,15 @@ export function swatch(color, text) {
 /**
  * Returns a table, or the sentence `empty` if there are no rows. A column is a title, a cell and a class.
  * @template Row
- * @param {Row[]} rows @param {[string, (row: Row) => Content, "number"?][]} columns @param {string} empty
+ * @param {Row[]} rows @param {[Content, (row: Row) => Content, "number"?][]} columns @param {string} empty
  */
 export function table(rows, columns, empty) {
   if (rows.length === 0) return note(empty);
   const head = element("tr", "", ...columns.map(([title, , kind]) => element("th", kind ?? "", title)));
   const body = rows.map((row) => element("tr", "", ...columns.map(([title, cell, kind]) => {
     const view = element("td", kind ?? "", cell(row));
-    view.dataset.title = title; // A narrow window shows it above the cell.
+    // A narrow window shows the title above the cell.
+    view.dataset.title = typeof title === "string" ? title : title.textContent ?? "";
     return view;
   })));
   return element("div", "scroll", element("table", "", element("thead", "", head), element("tbody", "", ...body)));
@@ -94,71 +90,6 @@ export function table(rows, columns, empty) {
 
 /** @param {unknown} error */
 export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
-
-/** Shows an error above the page. Without an argument, it removes the error. @param {unknown} [error] */
-export function showError(error) {
-  const banner = find("error", HTMLElement);
-  banner.hidden = error === undefined;
-  banner.textContent = error === undefined ? "" : messageOf(error);
-}
-
-/** Returns an event handler that runs `action` and shows its failure. @param {() => unknown} action */
-export function reporting(action) {
-  return async (/** @type {Event} */ event) => {
-    event.preventDefault();
-    showError();
-    try {
-      await action();
-    } catch (error) {
-      showError(error);
-    }
-  };
-}
-
-/**
- * Returns a function that runs `refresh` now, and again while the page with this id is shown. `refresh` returns the
- * pause in milliseconds, or nothing to stop. After a failure the page is dimmed, because its content is old.
- * @param {string} id @param {() => Promise<number | undefined>} refresh
- */
-export function keepFresh(id, refresh) {
-  const RETRY_MS = 5000;
-  const section = find(id, HTMLElement);
-  let timer = 0;
-  async function run() {
-    clearTimeout(timer);
-    if (section.hidden) return;
-    /** @type {number | undefined} */
-    let pauseMs = RETRY_MS;
-    try {
-      if (!document.hidden) {
-        pauseMs = await refresh();
-        if (section.classList.contains("stale") && !section.hidden) showError();
-        section.classList.remove("stale");
-      }
-    } catch (error) {
-      if (section.hidden) return;
-      showError(error);
-      section.classList.add("stale");
-      if (error instanceof ApiError && error.isRefusal) return;
-    }
-    if (pauseMs === undefined) return;
-    clearTimeout(timer);
-    timer = setTimeout(run, pauseMs);
-  }
-  return run;
-}
-
-/** Returns UTF-8 as text, and other bytes with the escapes of redis-cli. @param {string} base64 */
-export function textOf(base64) {
-  const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    const isPrintable = (/** @type {number} */ byte) => byte >= 32 && byte < 127;
-    return Array.from(bytes, (byte) =>
-      (isPrintable(byte) ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, "0")}`)).join("");
-  }
-}
 
 const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const ROUNDED = new Intl.NumberFormat("en", { maximumSignificantDigits: 2 });
@@ -175,6 +106,9 @@ export function formatBytes(bytes) {
   const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 4);
   return `${formatNumber(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
+
+/** The servers report 0 for a size that they do not know, or whose data is not flushed yet. @param {number} bytes */
+export const formatSize = (bytes) => (bytes > 0 ? formatBytes(bytes) : "–");
 
 /** @param {number} seconds since 1970 */
 export const formatTime = (seconds) =>

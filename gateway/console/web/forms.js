@@ -1,8 +1,72 @@
-// Form controls, and the modal dialog in which the user confirms every change.
+// Form controls, and the one way in which the user's actions run, ask and fail.
 
-import { element, find, messageOf, note } from "./dom.js";
+import { AbandonedRead } from "./api.js";
+import { element, fill, find, messageOf, note, sentence } from "./dom.js";
 
 /** @typedef {import("./dom.js").Content} Content */
+
+const actionError = find("action-error", HTMLElement);
+
+// The second click of a double click would repeat a quick action, or press a button of the dialog that it has opened.
+addEventListener("click", (event) => {
+  if (event.detail < 2 || !(event.target instanceof HTMLButtonElement)) return;
+  event.preventDefault();
+  event.stopPropagation();
+}, { capture: true });
+
+/** Shows an error below a place in the page. @param {unknown} error @param {{left: number, top: number}} place */
+function showError(error, { left, top }) {
+  if (error instanceof AbandonedRead) return;
+  fill(actionError.id, sentence(messageOf(error)));
+  Object.assign(actionError.style, { top: `${top + 6}px`, left: "0" });
+  actionError.showPopover();
+  const leftMax = document.documentElement.clientWidth - actionError.offsetWidth - 8;
+  actionError.style.left = `${Math.max(0, Math.min(left, leftMax))}px`;
+  actionError.scrollIntoView({ block: "nearest" });
+}
+
+/**
+ * Returns an event handler that runs `action`, unless that is still running, and shows a failure beside its control.
+ * @param {() => unknown} action
+ */
+export function reporting(action) {
+  return async (/** @type {Event} */ event) => {
+    event.preventDefault();
+    const control = /** @type {HTMLElement} */ (event.currentTarget);
+    if (control.ariaBusy) return;
+    const { left, bottom } = control.getBoundingClientRect();
+    const place = { left: left + scrollX, top: bottom + scrollY };
+    actionError.hidePopover();
+    control.ariaBusy = "true";
+    try {
+      await action();
+    } catch (error) {
+      showError(error, place);
+    } finally {
+      control.ariaBusy = null;
+    }
+  };
+}
+
+/**
+ * `subject` identifies the object of the action, so that `fill` tells buttons with the same text apart.
+ * @param {string} text @param {() => unknown} action
+ */
+export function button(text, action, subject = "") {
+  const made = Object.assign(element("button", "", text), { onclick: reporting(action) });
+  made.dataset.subject = subject;
+  return made;
+}
+
+/**
+ * Offers these names after a first, empty choice, and keeps the present one if it is among them.
+ * @param {HTMLSelectElement} control @param {string} prompt @param {string[]} names
+ */
+export function offer(control, prompt, names, chosen = control.value) {
+  fill(control.id, new Option(prompt, ""), ...names.map((name) => new Option(name)));
+  const value = names.includes(chosen) ? chosen : "";
+  if (control.value !== value) control.value = value;
+}
 
 /** @param {Partial<HTMLInputElement>} [properties] */
 export const input = (properties) =>
@@ -24,6 +88,28 @@ export const row = (...children) => element("div", "fields", ...children);
 /** Returns a button that does not submit its form. @param {string} text @param {() => void} onclick */
 export const plainButton = (text, onclick) => Object.assign(element("button", "", text), { type: "button", onclick });
 
+/** Closes what belongs to the page that the user leaves. */
+export function closeDialogs() {
+  actionError.hidePopover();
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+}
+
+/** Opens a modal dialog, unless one is open. @param {string} title @param {string} kind @param {HTMLElement} form */
+function openDialog(title, kind, form) {
+  const dialog = Object.assign(element("dialog", kind, form), { ariaLabel: title });
+  if (document.querySelector("dialog[open]")) return dialog;
+  dialog.onclose = () => dialog.remove();
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
+}
+
+/** Opens a dialog that only shows something. @param {string} title @param {Content[]} content */
+export function show(title, ...content) {
+  const bar = element("div", "bar", element("h2", "", title), plainButton("Close", () => dialog.close()));
+  const dialog = openDialog(title, "", element("div", "stack", bar, ...content));
+}
+
 /**
  * Opens a dialog. It closes when `action` succeeds, and then runs `after`. If `action` fails, the dialog shows the
  * error and keeps the input.
@@ -32,31 +118,29 @@ export const plainButton = (text, onclick) => Object.assign(element("button", ""
  * @param {Content[]} content
  */
 export function ask({ title, submit, isDestructive, action, after }, ...content) {
-  const error = Object.assign(element("p", "alarm"), { hidden: true, role: "alert" });
+  const error = Object.assign(element("p", "alarm"), { role: "alert" });
   const confirm = element("button", isDestructive ? "primary danger" : "primary", submit);
   const cancel = plainButton("Cancel", () => dialog.close());
   const form = element("form", "stack", element("h2", "", title), ...content, error,
     element("div", "bar", element("span", ""), cancel, confirm));
-  const dialog = Object.assign(element("dialog", "question", form), { ariaLabel: title });
-  dialog.onclose = () => dialog.remove();
-  /** @param {HTMLElement} banner @param {unknown} cause */
-  const report = (banner, cause) => Object.assign(banner, { hidden: false, textContent: messageOf(cause) });
+  const dialog = openDialog(title, "question", form);
   form.onsubmit = async (event) => {
     event.preventDefault();
-    error.hidden = confirm.disabled = cancel.disabled = true;
+    const page = location.hash;
+    error.replaceChildren();
+    confirm.disabled = cancel.disabled = true;
     try {
       await action();
       dialog.close();
-      await after?.();
+      if (location.hash === page) await after?.();
     } catch (cause) {
-      // The Escape key can close the dialog while its call is in progress.
-      report(dialog.open ? error : find("error", HTMLElement), cause);
       confirm.disabled = cancel.disabled = false;
-      if (dialog.open) confirm.focus();
+      // The Escape key and the browser's Back can close the dialog while its call is in progress.
+      if (!dialog.open) return showError(cause, { left: innerWidth / 3, top: scrollY + innerHeight / 3 });
+      error.append(sentence(messageOf(cause) || "The page was refreshed meanwhile. Try again."));
+      confirm.focus();
     }
   };
-  document.body.append(dialog);
-  dialog.showModal();
 }
 
 /**

@@ -1,10 +1,14 @@
 // The Items page, which runs scans, queries, vector searches and PartiQL statements.
 
-import { dynamodb, listTables } from "./api.js";
-import { button, element, find, formatCount, reporting, table } from "./dom.js";
+import { describeTable, dynamodb, listTables } from "./api.js";
+import { element, find, formatCount, formatTime, table } from "./dom.js";
+import { button, offer, reporting, show } from "./forms.js";
 import { createItem, deleteItem, editItem } from "./item_editor.js";
+import { formatValue } from "./notation.js";
+import { ifAllowed, keepFresh } from "./page.js";
 import { searchFields } from "./search_form.js";
 import { findSimilar, vectorIndexesOf } from "./similar.js";
+import { storedText } from "./text.js";
 
 /**
  * @typedef {{S?: string, N?: string, B?: string, BOOL?: boolean, NULL?: true, SS?: string[], NS?: string[],
@@ -18,6 +22,7 @@ import { findSimilar, vectorIndexesOf } from "./similar.js";
  * @property {WeakMap<Item, number>} [scores] A vector search has a score for each item.
  */
 
+const REFRESH_MS = 5000; // Only the list of tables is read again, because a search takes read capacity.
 const PAGE_ITEMS = 50;
 const READS_PER_PAGE_MAX = 200; // A filter drops items, so one page can need many reads.
 const COLUMNS_MAX = 40;
@@ -31,37 +36,27 @@ const nextPage = find("next-page", HTMLButtonElement);
 const previousPage = find("previous-page", HTMLButtonElement);
 const searchForm = find("search-form", HTMLFormElement);
 let newestRun = 0;
-
-/**
- * Returns a value in PartiQL's notation. Numbers stay text, which keeps all 38 digits.
- * @param {Value} value @returns {string}
- */
-export function literal(value) {
-  const quote = (/** @type {string} */ text) => `'${text.replaceAll("'", "''")}'`;
-  const binary = (/** @type {string} */ base64) => `base64:${base64}`;
-  const members = value.SS?.map(quote) ?? value.NS ?? value.BS?.map(binary);
-  if (members) return `<<${members.join(", ")}>>`;
-  if (value.L) return `[${value.L.map(literal).join(", ")}]`;
-  const entries = value.M && Object.entries(value.M).map(([name, each]) => `${quote(name)}: ${literal(each)}`);
-  if (entries) return `{${entries.join(", ")}}`;
-  if (value.S !== undefined) return quote(value.S);
-  if (value.B !== undefined) return binary(value.B);
-  return value.N ?? String(value.BOOL ?? "NULL");
-}
+/** @type {{name?: string, index?: string}} */
+let opened = {};
+/** The step that the page still needs after it was opened. @type {(() => Promise<void>) | undefined} */
+let opening;
+/** Repeats the last search that has succeeded. @type {() => Promise<void>} */
+let reload = async () => {};
 
 /** @param {Item} item */
-function showItem(item) {
-  find("item-json", HTMLElement).textContent = JSON.stringify(item, null, 2);
-  find("item-dialog", HTMLDialogElement).showModal();
-}
+const showItem = (item) => show("Item in DynamoDB JSON", element("pre", "", JSON.stringify(item, null, 2)));
 
-/** @param {Item[]} items @param {Search} search @param {() => Promise<void>} reload @param {string} empty */
-function itemTable(items, { described, scores }, reload, empty) {
+/** @param {Value} value */
+const valueCell = (value) => (value.S !== undefined ? storedText(value.S, CELL_CHARACTERS_MAX)
+  : element("code", "", storedText(formatValue(value), CELL_CHARACTERS_MAX)));
+
+/** @param {Item[]} items @param {Search} search @param {string} empty */
+function itemTable(items, { described, scores }, empty) {
   const keyNames = described?.KeySchema.map((part) => part.AttributeName) ?? [];
   const names = [...new Set([...keyNames, ...items.flatMap(Object.keys)])].slice(0, COLUMNS_MAX);
-  /** @type {[string, (item: Item) => import("./dom.js").Content][]} */
-  const columns = names.map((name) => [name, (item) =>
-    Object.hasOwn(item, name) ? (item[name].S ?? literal(item[name])).slice(0, CELL_CHARACTERS_MAX) : ""]);
+  /** @type {[import("./dom.js").Content, (item: Item) => import("./dom.js").Content][]} */
+  const columns = names.map((name) =>
+    [storedText(name), (item) => (Object.hasOwn(item, name) ? valueCell(item[name]) : "")]);
   if (scores) columns.unshift(["Score", (item) => String(Number(scores.get(item)?.toPrecision(6)))]);
   /** A match comes without its vector, but is known to have one. @param {Item} item */
   const similar = (item) => (described && (scores || vectorIndexesOf(described, item).length > 0)
@@ -72,36 +67,39 @@ function itemTable(items, { described, scores }, reload, empty) {
   return table(items, [["", actions], ...columns], empty);
 }
 
-/** @param {Search} search @param {unknown[]} starts the positions of all pages up to the one to show */
-async function showPage(search, starts = [undefined]) {
+/**
+ * A new search hides the old results. A search that turns its pages keeps them until the next ones have come.
+ * @param {Search} search @param {unknown[]} [pages] the positions of all pages up to the one to show
+ */
+async function showPage(search, pages) {
   const thisRun = ++newestRun;
+  const starts = pages ?? [undefined];
   const focused = document.activeElement;
-  results.hidden = run.disabled = true;
-  try {
-    let { items, next } = await search.read(starts.at(-1));
-    for (let calls = 1; calls < READS_PER_PAGE_MAX && next && items.length < PAGE_ITEMS; ++calls) {
-      if (thisRun !== newestRun) return;
-      const more = await search.read(next);
-      items = [...items, ...more.items];
-      next = more.next;
-    }
+  const readAt = `read at ${formatTime(Date.now() / 1000)}`;
+  if (!pages) results.hidden = true;
+  let { items, next } = await search.read(starts.at(-1));
+  for (let calls = 1; calls < READS_PER_PAGE_MAX && next && items.length < PAGE_ITEMS; ++calls) {
     if (thisRun !== newestRun) return;
-    find("result-count", HTMLElement).replaceChildren(search.isWrite ? "Done" : `${formatCount(items.length, "item")} `,
-      element("span", "muted", next || starts.length > 1 ? `on page ${starts.length}` : ""));
-    const empty = search.isWrite ? "The statement was executed."
-      : next ? "No item has matched so far. The next page continues the search."
-        : starts.length > 1 ? "There are no more items." : "No item was found.";
-    const reload = () => showPage(search, starts);
-    find("item-list", HTMLElement).replaceChildren(itemTable(items, search, reload, empty));
-    nextPage.hidden = !next;
-    nextPage.onclick = reporting(() => showPage(search, [...starts, next]));
-    previousPage.hidden = starts.length === 1;
-    previousPage.onclick = reporting(() => showPage(search, starts.slice(0, -1)));
-    results.hidden = false;
-    if (results.contains(focused)) (focused === nextPage && next ? nextPage : results).focus({ preventScroll: true });
-  } finally {
-    if (thisRun === newestRun) run.disabled = false;
+    const more = await search.read(next);
+    items = [...items, ...more.items];
+    next = more.next;
   }
+  if (thisRun !== newestRun) return;
+  if (!search.isWrite) reload = () => showPage(search, starts);
+  find("result-count", HTMLElement).replaceChildren(search.isWrite ? "Done" : `${formatCount(items.length, "item")} `,
+    element("span", "muted", next || starts.length > 1 ? `on page ${starts.length}` : ""));
+  find("result-time", HTMLElement)
+    .replaceChildren(...search.isWrite ? [] : [readAt, " ", button("Read again", reload)]);
+  const empty = search.isWrite ? "The statement was executed."
+    : next ? "No item has matched so far. The next page continues the search."
+      : starts.length > 1 ? "There are no more items." : "No item was found.";
+  find("item-list", HTMLElement).replaceChildren(itemTable(items, search, empty));
+  nextPage.hidden = !next;
+  nextPage.onclick = reporting(() => showPage(search, [...starts, next]));
+  previousPage.hidden = starts.length === 1;
+  previousPage.onclick = reporting(() => showPage(search, starts.slice(0, -1)));
+  results.hidden = false;
+  if (results.contains(focused)) (focused === nextPage && next ? nextPage : results).focus({ preventScroll: true });
 }
 
 /** @param {string} Statement */
@@ -114,46 +112,62 @@ function execute(Statement) {
   return showPage({ read, isWrite });
 }
 
-/** Shows the form for scans and queries, and scans. @param {Table} described @param {string} [index] */
-function openSearch(described, index) {
-  const fields = searchFields(described, index);
-  const search = () => {
+/** Shows the form for scans and queries, and returns its first search. @param {Table} described */
+function openSearch(described) {
+  const fields = searchFields(described, opened.index);
+  /** @returns {Search} */
+  const chosenSearch = () => {
     const { operation, request } = fields.read();
     const read = async (/** @type {unknown} */ ExclusiveStartKey) => {
       const page = await dynamodb(operation, { ...request, ExclusiveStartKey, Limit: PAGE_ITEMS });
       return { items: page.Items, next: page.LastEvaluatedKey };
     };
-    return showPage({ read, described });
+    return { read, described };
   };
   find("search-fields", HTMLElement).replaceChildren(...fields.content);
-  searchForm.onsubmit = reporting(search);
-  find("create-item", HTMLButtonElement).onclick = () => createItem(described, search);
+  searchForm.onsubmit = reporting(() => {
+    opening = undefined;
+    return showPage(chosenSearch());
+  });
+  find("create-item", HTMLButtonElement).onclick = reporting(() => createItem(described, () => reload()));
   searchForm.hidden = false;
-  return search();
+  return chosenSearch();
 }
 
+const selectAll = () => `SELECT * FROM "${opened.name}"${opened.index ? `."${opened.index}"` : ""}`;
+
+/** A user who may not describe the table can still run statements. @param {string} name */
+async function openTable(name) {
+  const described = await ifAllowed("DescribeTable", () => describeTable(name));
+  if (!described) find("partiql", HTMLDetailsElement).open = true;
+  const first = described && openSearch(described);
+  reload = () => (first ? showPage(first) : execute(selectAll()));
+  opening = reload;
+  await opening();
+}
+
+keepFresh("items", async () => {
+  const names = await ifAllowed("ListTables", listTables) ?? [];
+  offer(tableChoice, "Choose a table…", names, opened.name ?? "");
+  tableChoice.hidden = names.length === 0;
+  const visit = opened;
+  await opening?.();
+  if (visit === opened) opening = undefined;
+  return REFRESH_MS;
+});
+
 /**
- * Opens the page, and reads the first items if it is given a table. A link on any site can choose the names, so the
- * caller must have checked that they cannot change the statement.
+ * Prepares the page, which reads the first items if it is given a table. A link on any site can choose the names, so
+ * the caller must have checked that they cannot change the statement.
  * @param {string} [name] @param {string} [index]
  */
-export async function openItems(name, index) {
-  const thisRun = ++newestRun;
+export function openItems(name, index) {
+  ++newestRun;
+  opened = { name, index };
+  opening = name ? () => openTable(name) : undefined;
   searchForm.hidden = results.hidden = true;
-  run.disabled = false;
   find("partiql", HTMLDetailsElement).open = !name;
-  // A user who may not list or describe tables can still run statements.
-  const names = await listTables().catch(() => []);
-  tableChoice.replaceChildren(new Option("Choose a table…", ""), ...names.map((each) => new Option(each)));
-  tableChoice.hidden = names.length === 0;
-  if (!name) return;
-  tableChoice.value = name;
-  /** @type {Table | undefined} */
-  const described = (await dynamodb("DescribeTable", { TableName: name }).catch(() => undefined))?.Table;
-  if (thisRun !== newestRun) return;
-  statement.value = `SELECT * FROM "${name}"${index ? `."${index}"` : ""}`;
-  if (!described) find("partiql", HTMLDetailsElement).open = true;
-  await (described ? openSearch(described, index) : execute(statement.value));
+  if (name) statement.value = selectAll();
 }
 
 tableChoice.onchange = () => { location.hash = `items/${tableChoice.value}`; };

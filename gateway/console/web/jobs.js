@@ -1,8 +1,9 @@
 // The Jobs page, and the schedules on the Backups page.
 
 import { jobCall } from "./api.js";
-import { badge, button, element, fill, formatTime, keepFresh, note, table } from "./dom.js";
-import { ask, field, input, row, select } from "./forms.js";
+import { badge, fill, formatTime, note, prose, table } from "./dom.js";
+import { ask, button, field, input, row, select } from "./forms.js";
+import { keepFresh } from "./page.js";
 
 /**
  * JobInfo of job_info.proto. Times are microseconds since 1970.
@@ -35,7 +36,7 @@ function stateBadge({ state, alarm }) {
 }
 
 /** @param {Job} job */
-const problemOf = (job) => element("span", "prose", job.alarm || job.error);
+const problemOf = (job) => prose(job.alarm || job.error);
 
 /** @param {Job} job @param {() => Promise<void>} after */
 function cancelButton({ id, kind, state, schedule }, after) {
@@ -47,7 +48,8 @@ function cancelButton({ id, kind, state, schedule }, after) {
     ? "It will start no more backups." : "This removes its partial results, such as the table of a restore.")), id);
 }
 
-export const openJobs = keepFresh("jobs", async () => {
+/** @type {() => Promise<void>} */
+const refreshJobs = keepFresh("jobs", async () => {
   const jobs = (await listJobs()).sort((a, b) => Number(b.createdUs) - Number(a.createdUs));
   fill("job-list", table(jobs, [
     ["Job", (job) => job.id],
@@ -57,7 +59,7 @@ export const openJobs = keepFresh("jobs", async () => {
     ["Progress", (job) => (ENDLESS.includes(job.kind) ? "–" : `${Math.floor(100 * job.progress)}%`), "number"],
     ["Last advanced", (job) => (Number(job.progressUs) ? formatTime(Number(job.progressUs) / 1e6) : "–")],
     ["Alarm or last error", problemOf],
-    ["", (job) => cancelButton(job, openJobs), "number"],
+    ["", (job) => cancelButton(job, refreshJobs), "number"],
   ], "There are no jobs."));
   return REFRESH_MS;
 });
@@ -85,10 +87,10 @@ function durationFields(label, days) {
   return { view, seconds: () => count.valueAsNumber * Number(unit.value) };
 }
 
-/** @param {string[]} tableNames @param {() => Promise<void>} after */
-export function createSchedule(tableNames, after) {
+/** @param {string[]} tableNames @param {string} chosen @param {() => Promise<void>} after */
+export function createSchedule(tableNames, chosen, after) {
   const source = select({ "": "The whole cluster" });
-  source.append(...tableNames.map((each) => new Option(each)));
+  source.append(...tableNames.map((each) => new Option(each, each, false, each === chosen)));
   const name = input({ required: true, value: "scheduled" });
   const [every, keep] = [durationFields("Every", "1"), durationFields("Keep for", "14")];
   const action = () => jobCall("ScheduleBackups",

@@ -1,11 +1,15 @@
 // The Redis page, which lists keys and shows values. It changes nothing.
 
-import { readRedis } from "./api.js";
-import { button, element, fill, find, formatCount, formatTime, note, prose, reporting, table, textOf } from "./dom.js";
+import { hasType, readRedis } from "./api.js";
+import { element, fill, find, formatCount, formatTime, note, table } from "./dom.js";
+import { button, reporting } from "./forms.js";
+import { fillIfAllowed, keepFresh } from "./page.js";
+import { decodeBytes, storedText } from "./text.js";
 
 // The responses of redis_keys.cc have keys and values in base64.
 /** @typedef {{key: string, type: string, expiresMs: number}} Key */
 
+const REFRESH_MS_PER_CALL = 5000;
 const DATABASES = 16;
 const PAGE_KEYS_MIN = 50;
 const CALLS_PER_PAGE_MAX = 20; // The prefix can empty a response. One click follows so many of them.
@@ -14,55 +18,97 @@ const database = find("redis-database", HTMLSelectElement);
 const prefix = find("redis-prefix", HTMLInputElement);
 const valueCard = find("redis-value", HTMLElement);
 const nextPage = find("redis-next", HTMLButtonElement);
-let newestRun = 0;
+/** The keys that the page is to list. */
+let position = { number: 0, wanted: "", start: "" };
+/** The key whose value is shown. @type {{database: number, key: string} | undefined} */
+let openedKey;
 
 const base64Of = (/** @type {string} */ text) => btoa(String.fromCharCode(...new TextEncoder().encode(text)));
+const textOf = (/** @type {string} */ base64) => storedText(decodeBytes(base64));
 
-/** @param {number} number of the database @param {string} key */
-async function showValue(number, key) {
-  valueCard.hidden = true;
+/** @param {{database: number, key: string}} wanted */
+async function showValue(wanted) {
   /** @type {{type: string, count: number, elements: {label: string, value: string, isCut: boolean}[]}} */
-  const { type, count, elements } = await readRedis({ database: number, key });
+  const { type, count, elements } = await readRedis(wanted);
+  if (wanted !== openedKey) return;
   const label = { hash: "Field", zset: "Score", stream: "ID" }[type];
   /** @type {[string, (row: (typeof elements)[number]) => Node][]} */
-  const columns = [["Value", (row) => prose(textOf(row.value) + (row.isCut ? "… (cut)" : ""))]];
-  if (label) columns.unshift([label, (row) => prose(textOf(row.label))]);
+  const columns = [["Value", (row) => element("div", "", textOf(row.value), row.isCut ? note("… (cut)") : "")]];
+  if (label) columns.unshift([label, (row) => textOf(row.label)]);
   const kind = type === "string" ? type : `${type} of ${formatCount(count, "element")}`;
-  fill("redis-value", element("h2", "", `${textOf(key)} `, element("span", "muted", kind)),
-    table(elements, columns, ""), count > elements.length ? note(`These are the first ${elements.length} elements.`) : "");
+  fill("redis-value", element("h2", "", textOf(wanted.key), " ", element("span", "muted", kind)),
+    table(elements, columns, ""),
+    count > elements.length ? note(`These are the first ${elements.length} elements.`) : "");
   valueCard.hidden = false;
+}
+
+/** @param {number} number of the database @param {string} key */
+async function openKey(number, key) {
+  valueCard.hidden = true;
+  try {
+    await showValue(openedKey = { database: number, key });
+  } catch (error) {
+    openedKey = undefined;
+    throw error;
+  }
   valueCard.focus();
 }
 
-/** @param {number} number of the database @param {string} wanted prefix */
-async function showKeys(number, wanted, start = "") {
-  const thisRun = ++newestRun;
-  valueCard.hidden = nextPage.hidden = true;
-  fill("redis-keys");
+/** Returns the number of its calls. */
+async function showKeys() {
+  const { number, wanted, start } = position;
   /** @type {Key[]} */
   const keys = [];
   let next = start;
-  for (let calls = 0; calls === 0 || (next && keys.length < PAGE_KEYS_MIN && calls < CALLS_PER_PAGE_MAX); ++calls) {
+  let calls = 0;
+  do {
     /** @type {{keys: Key[], next: string}} */
     const page = await readRedis({ database: number, start: next });
-    keys.push(...page.keys.filter(({ key }) => textOf(key).startsWith(wanted)));
+    keys.push(...page.keys.filter(({ key }) => decodeBytes(key).startsWith(wanted)));
     next = page.next;
-  }
-  if (thisRun !== newestRun) return;
+  } while (++calls < CALLS_PER_PAGE_MAX && next && keys.length < PAGE_KEYS_MIN);
   fill("redis-keys", table(keys, [
-    ["Key", ({ key }) => prose(textOf(key))],
+    ["Key", ({ key }) => textOf(key)],
     ["Type", ({ type }) => type],
     ["Expires", ({ expiresMs }) => (expiresMs ? formatTime(expiresMs / 1000) : "never")],
-    ["", ({ key }) => button("View", () => showValue(number, key), `${number} ${key}`), "number"],
-  ], next ? "No key has matched so far. The next page continues the search." : "There are no more keys."));
+    ["", ({ key }) => button("View", () => openKey(number, key), `${number} ${key}`), "number"],
+  ], next ? "No key has matched so far. The next page continues the search."
+    : start ? "There are no more keys." : "No key was found."));
   nextPage.hidden = !next;
-  nextPage.onclick = reporting(() => showKeys(number, wanted, next));
+  nextPage.onclick = () => {
+    position = { number, wanted, start: next };
+    refresh();
+  };
+  return calls;
 }
 
-export const openRedis = () => showKeys(Number(database.value), prefix.value);
+/** @type {() => Promise<void>} */
+const refresh = keepFresh("redis", async () => {
+  const shownKey = openedKey;
+  if (shownKey && !valueCard.hidden) {
+    await showValue(shownKey).catch((error) => {
+      if (!hasType(error, "ResourceNotFoundException")) throw error;
+      if (shownKey !== openedKey) return;
+      fill("redis-value", element("h2", "", textOf(shownKey.key)), note("The key no longer exists."));
+    });
+  }
+  let calls = 1;
+  // A user whose policy allows only some keys cannot list them, but can open one by its name.
+  await fillIfAllowed("redis-keys", async () => { calls = await showKeys(); }, `redis ${position.number}`);
+  return REFRESH_MS_PER_CALL * calls;
+});
+
+export function openRedis() {
+  position = { number: Number(database.value), wanted: prefix.value, start: "" };
+  openedKey = undefined;
+  valueCard.hidden = nextPage.hidden = true;
+  fill("redis-keys");
+}
 
 database.append(...Array.from({ length: DATABASES }, (_, i) => new Option(`Database ${i}`, String(i))));
-database.onchange = find("redis-form", HTMLFormElement).onsubmit = reporting(openRedis);
-// A user whose policy allows only some keys cannot list them, but can open one by its name.
+database.onchange = find("redis-form", HTMLFormElement).onsubmit = reporting(() => {
+  openRedis();
+  refresh();
+});
 find("redis-open", HTMLButtonElement).onclick =
-  reporting(() => showValue(Number(database.value), base64Of(prefix.value)));
+  reporting(() => openKey(Number(database.value), base64Of(prefix.value)));

@@ -1,8 +1,9 @@
 // The Regions page, and the dialogs that add and remove a replica of a global table.
 
-import { ApiError, dynamodb, listRegions } from "./api.js";
-import { badge, element, fill, keepFresh, link, note, table } from "./dom.js";
+import { dynamodb, listRegions } from "./api.js";
+import { badge, fill, link, note, prose, table } from "./dom.js";
 import { ask, askToDelete, field, input, select } from "./forms.js";
+import { ifAllowed, keepFresh } from "./page.js";
 
 /**
  * ReplicaInfo and RegionResponse of regions.proto.
@@ -22,18 +23,18 @@ function stateBadge({ state, isScanning, error, alarm }) {
   return error ? badge(`${text}, failing`, "warn") : badge(text, text === "active" ? "good" : "warn");
 }
 
-export const openRegions = keepFresh("regions", async () => {
+keepFresh("regions", async () => {
   const { region, peers, replicas } = await listRegions();
   fill("replica-list", table(replicas, [
     ["Table", (replica) => link(replica.table, `tables/${replica.table}`)],
     ["To", (replica) => replica.region],
     ["State", stateBadge],
     ["Lag", ({ lagMs }) => (lagMs === undefined ? "–" : `${(Number(lagMs) / 1000).toFixed(1)} s`), "number"],
-    ["Alarm and last error", ({ alarm, error }) => element("span", "prose", [alarm, error].filter(Boolean).join("; "))],
+    ["Alarm and last error", ({ alarm, error }) => prose([alarm, error].filter(Boolean).join("; "))],
   ], "No table is being replicated. Add a replica on a table's page."));
   fill("region-list", table(region ? [{ name: region, addresses: ["This cluster"] }, ...peers] : [], [
     ["Region", (peer) => peer.name],
-    ["Coordinators", (peer) => element("span", "prose", peer.addresses.join(", "))],
+    ["Coordinators", (peer) => prose(peer.addresses.join(", "))],
   ], NO_REGION));
   return REFRESH_MS;
 });
@@ -41,12 +42,10 @@ export const openRegions = keepFresh("regions", async () => {
 /** @param {import("./tables.js").Table} described @param {() => Promise<void>} after */
 export async function addReplica({ TableName, Replicas = [] }, after) {
   // A user who may not list the regions types the name.
-  const regions = await listRegions().catch((error) => {
-    if (!(error instanceof ApiError) || !error.isRefusal) throw error;
-  });
+  const regions = await ifAllowed("ListRegions", listRegions);
   const free = regions?.peers.filter((peer) => !Replicas.some((replica) => replica.RegionName === peer.name));
   if (regions?.region === "") throw new Error(NO_REGION);
-  if (free?.length === 0) throw new Error("There is no further region. Add one with ringctl region add.");
+  if (free?.length === 0) throw new Error("There is no further region. Add one with `ringctl region add`.");
   /** @type {HTMLElement & {value: string}} */
   let region = input({ required: true });
   if (free) region = select(Object.fromEntries(free.map(({ name }) => [name, name])));

@@ -1,7 +1,7 @@
 // Draws the partitions as arcs whose angles are their token ranges. The outer band shows the leader, the size or the
 // load, and the inner bands show the other replicas. Arcs of one colour share a path, so 4,096 partitions stay cheap.
 
-import { element, fill, find, formatBytes, formatCount, formatNumber, swatch } from "./dom.js";
+import { element, fill, find, formatBytes, formatCount, formatNumber, formatSize, swatch } from "./dom.js";
 
 /** @typedef {import("./api.js").Cluster} Cluster @typedef {import("./api.js").Partition} Partition */
 /** @typedef {{partition: Partition, start: number, end: number}} Arc Positions are fractions of the ring. */
@@ -42,6 +42,9 @@ export function arcsOf(partitions) {
 
 /** @param {import("./api.js").Usage} usage */
 export const loadOf = (usage) => usage.reads + usage.writes;
+
+/** Returns whether the partition's rates are known. @param {Partition} partition */
+export const isServing = ({ state }) => state === "healthy" || state === "under-replicated";
 
 /** @param {number} start @param {number} end @param {number} inner @param {number} outer */
 function sector(start, end, inner, outer) {
@@ -103,7 +106,8 @@ function draw() {
   }
   drawing.replaceChildren(...Array.from(outlines, ([color, outline]) => path(color, outline)), path("none", ""));
   const format = mode.value === "bytes" ? formatBytes : (/** @type {number} */ rate) => `${formatNumber(rate)}/s`;
-  const scale = mode.value === "leader" ? [] : [swatch(heatColor(0), format(0)), swatch(heatColor(1), format(highest))];
+  const scale = mode.value === "leader" || highest === 0 ? []
+    : [swatch(heatColor(0), format(0)), swatch(heatColor(1), format(highest))];
   fill("ring-legend", ...scale,
     ...cluster.nodes.map(({ id }) => swatch(nodeColor(cluster, id), nodeName(cluster, id))),
     ...Array.from(marks, ([color, meaning]) => swatch(color, meaning)));
@@ -120,7 +124,8 @@ function describePointedArc() {
     `Partition ${partition.id}`,
     partition.leader ? `Led by ${nodeName(shown, partition.leader, `node ${partition.leader}`)}` : "No leader",
     `On nodes ${[...partition.voters, ...partition.learners].map((id) => nodeName(shown, id, `${id}`)).join(", ")}`,
-    `${formatBytes(partition.bytes)}, ${formatNumber(loadOf(partition))} requests/s`,
+    `Flushed: ${formatSize(partition.bytes)}`,
+    `Requests/s: ${isServing(partition) ? formatNumber(loadOf(partition)) : "–"}`,
     partition.moving ? `Moving: ${partition.moving}` : partition.state,
   ] : [formatCount(arcs.length, "partition"), moves ? `${formatNumber(moves)} moving` : "Followers are on the inside"];
   fill("ring-center", element("strong", "", title), ...lines.map((line) => element("div", "", line)));
@@ -142,7 +147,15 @@ drawing.addEventListener("pointermove", (event) => {
   pointer = radius > 0.6 && radius < 1 ? (Math.atan2(x, -y) / (2 * Math.PI) + 1) % 1 : undefined;
   describePointedArc();
 });
-drawing.onpointerleave = () => {
+drawing.addEventListener("keydown", (event) => {
+  const step = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 }[event.key];
+  if (!step) return;
+  event.preventDefault();
+  const place = arcs.findIndex(({ end }) => pointer !== undefined && pointer < end);
+  pointer = arcs.at(place < 0 ? Math.min(step, 0) : (place + step) % arcs.length)?.start;
+  describePointedArc();
+});
+drawing.onblur = drawing.onpointerleave = () => {
   pointer = undefined;
   describePointedArc();
 };

@@ -2,7 +2,7 @@
 
 import { element } from "./dom.js";
 import { field, input, plainButton, row, select } from "./forms.js";
-import { parseValue } from "./item_editor.js";
+import { readValue } from "./item_editor.js";
 import { indexesOf } from "./tables.js";
 
 /** @typedef {import("./tables.js").Table} Table @typedef {import("./items.js").Value} Value */
@@ -26,7 +26,7 @@ function comparisonFields(label, operators) {
   showOperands();
   /** @param {string} name @param {string} type @returns {Comparison} */
   const read = (name, type) => ({
-    name, operator: operator.value, values: operands.slice(0, arity()).map((each) => parseValue(type, each.value)),
+    name, operator: operator.value, values: operands.slice(0, arity()).map((each) => readValue(type, each.value)),
   });
   return { content: [field("Comparison", operator), ...fields], read, isEmpty: () => !operands[0].value };
 }

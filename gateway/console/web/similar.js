@@ -48,7 +48,7 @@ function searchNear(described, index, item) {
  * @param {Table} described @param {Item} listed @param {(search: Search) => Promise<void>} show
  */
 export async function findSimilar(described, listed, show) {
-  const item = await currentItem(described, listed);
+  const { item } = await currentItem(described, listed);
   const indexes = vectorIndexesOf(described, item);
   if (indexes.length === 0) throw new Error("The item is no longer in a vector index.");
   if (indexes.length === 1) return show(searchNear(described, indexes[0], item));

@@ -1,17 +1,22 @@
 // The Stream page, which follows the changes of one table from the moment at which it opens.
 
-import { dynamodb, streams } from "./api.js";
-import { element, fill, formatTime, keepFresh, link, note, table } from "./dom.js";
-import { literal } from "./items.js";
+import { describeTable, hasType, serverTimeMs, streams } from "./api.js";
+import { element, fill, formatTime, link, note, table } from "./dom.js";
+import { button, show } from "./forms.js";
+import { formatValue, isSame } from "./notation.js";
+import { keepFresh } from "./page.js";
+import { storedText } from "./text.js";
 
 /**
  * @typedef {import("./items.js").Item} Item
- * @typedef {{eventName: string, dynamodb: {ApproximateCreationDateTime: number, Keys: Item, OldImage?: Item,
- *   NewImage?: Item}}} Change
+ * @typedef {{ApproximateCreationDateTime: number, SequenceNumber: string, Keys: Item, OldImage?: Item,
+ *   NewImage?: Item}} Images
+ * @typedef {{eventName: string, eventID: string, dynamodb: Images}} Change
  * @typedef {{ShardId: string, ParentShardId?: string, SequenceNumberRange: {EndingSequenceNumber?: string}}} Shard
  * @typedef {object} View
  * @property {string} StreamArn
  * @property {Map<string, string | undefined>} iterators by shard; undefined after the shard's end
+ * @property {Map<string, object>} positions by shard: how to get an iterator in place of an expired one
  * @property {Change[]} changes newest first
  * @property {boolean} isStarted The shards that existed at the start have their iterators.
  * @property {boolean} needsShards A shard has ended since the last listing.
@@ -20,14 +25,17 @@ import { literal } from "./items.js";
 const REFRESH_MS = 1000;
 const REFRESH_MS_PER_SHARD = 20; // Each open shard costs one call.
 const CHANGES_MAX = 200;
-const ITEM_CHARACTERS_MAX = 300;
+const VALUE_CHARACTERS_MAX = 200;
+const CHARACTERS_BEFORE_CHANGE = 40;
+const ATTRIBUTES_MAX = 10;
 
+let openedTable = "";
 /** @type {View | undefined} */
 let view;
 
 /** Adds an iterator for each new shard whose parent has ended, which keeps an item's order. @param {View} followed */
 async function findShards(followed) {
-  const { StreamArn, iterators, isStarted } = followed;
+  const { StreamArn, iterators, positions, isStarted } = followed;
   /** @type {Shard[]} */
   const shards = [];
   let start;
@@ -45,55 +53,93 @@ async function findShards(followed) {
   await Promise.all(shards.map(async ({ ShardId, ParentShardId }) => {
     if (iterators.has(ShardId) || unended.has(ParentShardId)) return;
     const request = { StreamArn, ShardId, ShardIteratorType: isStarted ? "TRIM_HORIZON" : "LATEST" };
+    const now = { ShardIteratorType: "AT_TIMESTAMP", Timestamp: serverTimeMs() / 1000 };
+    positions.set(ShardId, isStarted ? request : { ...request, ...now });
     iterators.set(ShardId, (await streams("GetShardIterator", request)).ShardIterator);
   }));
   followed.isStarted = true;
   followed.needsShards = false;
 }
 
+/** An iterator expires after 15 minutes, as in a hidden tab. @param {View} followed @param {string} ShardId */
+async function readShard({ iterators, positions }, ShardId) {
+  try {
+    return await streams("GetRecords", { ShardIterator: iterators.get(ShardId) });
+  } catch (error) {
+    if (!hasType(error, "ExpiredIteratorException")) throw error;
+    const { ShardIterator } = await streams("GetShardIterator", positions.get(ShardId) ?? {});
+    return streams("GetRecords", { ShardIterator });
+  }
+}
+
 /** @param {View} followed */
 async function readShards(followed) {
-  for (const [shard, ShardIterator] of followed.iterators) {
-    if (!ShardIterator) continue;
-    const page = await streams("GetRecords", { ShardIterator });
-    followed.iterators.set(shard, page.NextShardIterator);
+  const { StreamArn, iterators, positions } = followed;
+  for (const [ShardId, iterator] of iterators) {
+    if (!iterator) continue;
+    const page = await readShard(followed, ShardId);
+    const SequenceNumber = page.Records.at(-1)?.dynamodb.SequenceNumber;
+    const after = { StreamArn, ShardId, ShardIteratorType: "AFTER_SEQUENCE_NUMBER", SequenceNumber };
+    if (SequenceNumber) positions.set(ShardId, after);
+    iterators.set(ShardId, page.NextShardIterator);
     if (!page.NextShardIterator) followed.needsShards = true;
     followed.changes = [...page.Records.reverse(), ...followed.changes].slice(0, CHANGES_MAX);
   }
 }
 
-/** @param {Item} [item] */
-function itemCell(item) {
-  const text = item ? literal({ M: item }) : "–";
-  return element("span", "prose", text.slice(0, ITEM_CHARACTERS_MAX), text.length > ITEM_CHARACTERS_MAX ? "…" : "");
+/** Shows the attributes that differ in `other`, each from shortly before the difference. @param {Item} [item] */
+function differences(item, other = /** @type {Item} */ ({})) {
+  if (!item) return "–";
+  const otherOf = (/** @type {string} */ name) => (Object.hasOwn(other, name) ? other[name] : undefined);
+  const names = Object.keys(item).filter((name) => !isSame(item[name], otherOf(name)));
+  const lines = names.slice(0, ATTRIBUTES_MAX).map((name) => {
+    const [text, compared] = [item[name], otherOf(name)].map((value) => (value ? formatValue(value) : ""));
+    let same = 0;
+    while (same < text.length && text[same] === compared[same]) ++same;
+    const start = text.length > VALUE_CHARACTERS_MAX ? Array.from(text.slice(0, same)).length : 0;
+    return element("div", "prose", storedText(name), ": ",
+      storedText(text, VALUE_CHARACTERS_MAX, Math.max(0, start - CHARACTERS_BEFORE_CHANGE)));
+  });
+  return element("div", "", ...lines,
+    names.length > lines.length ? note(`and ${names.length - lines.length} more`) : "");
 }
 
-const follow = keepFresh("stream", async () => {
-  const followed = view;
-  if (!followed) return undefined;
-  if (!followed.isStarted || followed.needsShards) await findShards(followed);
-  await readShards(followed);
-  if (followed !== view) return undefined;
-  const open = [...followed.iterators.values()].filter(Boolean).length;
-  const hasEnded = open === 0 && !followed.needsShards;
-  fill("change-list", table(followed.changes, [
+/** @param {Images} images */
+const showImages = ({ OldImage, NewImage }) => show("The whole item",
+  ...Object.entries({ Old: OldImage, New: NewImage }).flatMap(([title, M]) =>
+    (M ? [note(title), element("pre", "", storedText(formatValue({ M })))] : [])));
+
+/** @returns {Promise<View>} */
+async function startView() {
+  const { StreamSpecification, LatestStreamArn: StreamArn = "" } = await describeTable(openedTable);
+  if (!StreamSpecification) throw new Error(`The table ${openedTable} has no stream. Turn it on on the table's page.`);
+  return { StreamArn, iterators: new Map(), positions: new Map(), changes: [], isStarted: false, needsShards: false };
+}
+
+keepFresh("stream", async () => {
+  view ??= await startView();
+  if (!view.isStarted || view.needsShards) await findShards(view);
+  await readShards(view).catch((error) => {
+    if (hasType(error, "TrimmedDataAccessException")) view = undefined; // The next read starts again from now.
+    throw error;
+  });
+  const open = [...view.iterators.values()].filter(Boolean).length;
+  const hasEnded = open === 0 && !view.needsShards;
+  fill("change-list", table(view.changes, [
     ["Time", (change) => formatTime(change.dynamodb.ApproximateCreationDateTime)],
     ["Change", (change) => change.eventName.toLowerCase()],
-    ["Key", (change) => itemCell(change.dynamodb.Keys)],
-    ["Old item", (change) => itemCell(change.dynamodb.OldImage)],
-    ["New item", (change) => itemCell(change.dynamodb.NewImage)],
+    ["Key", (change) => differences(change.dynamodb.Keys)],
+    ["Old values", ({ dynamodb: { Keys, OldImage, NewImage } }) => differences(OldImage, NewImage ?? Keys)],
+    ["New values", ({ dynamodb: { Keys, OldImage, NewImage } }) => differences(NewImage, OldImage ?? Keys)],
+    ["", ({ eventID, dynamodb }) =>
+      (dynamodb.OldImage || dynamodb.NewImage ? button("View", () => showImages(dynamodb), eventID) : ""), "number"],
   ], "Waiting for changes."), hasEnded ? note("The stream has no open shard. It may have been turned off.") : "");
   return Math.max(REFRESH_MS, REFRESH_MS_PER_SHARD * open);
 });
 
-/** @param {string} [TableName] */
-export async function openStream(TableName = "") {
+export function openStream(name = "") {
+  openedTable = name;
   view = undefined;
-  fill("stream-title", "Changes of ", link(TableName, `tables/${TableName}`));
+  fill("stream-title", "Changes of ", link(name, `tables/${name}`));
   fill("change-list");
-  const { StreamSpecification, LatestStreamArn } = (await dynamodb("DescribeTable", { TableName })).Table;
-  if (!StreamSpecification) throw new Error(`The table ${TableName} has no stream. Turn it on on the table's page.`);
-  if (location.hash !== `#stream/${TableName}`) return;
-  view = { StreamArn: LatestStreamArn, iterators: new Map(), changes: [], isStarted: false, needsShards: false };
-  await follow();
 }

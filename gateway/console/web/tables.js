@@ -1,13 +1,14 @@
 // The Tables page: the list, and the details of one table.
 
-import { ApiError, dynamodb, listTables } from "./api.js";
+import { ApiError, describeCluster, describeTable, dynamodb, hasType, listTables } from "./api.js";
 import { isBucket } from "./buckets.js";
-import {
-  button, element, fill, find, formatBytes, formatNumber, formatTime, keepFresh, link, note, reporting, statusBadge,
-  table,
-} from "./dom.js";
+import { pauseAfter } from "./cluster.js";
+import { element, fill, find, formatBytes, formatNumber, formatTime, link, note, statusBadge, table } from "./dom.js";
+import { button, reporting } from "./forms.js";
+import { fillIfAllowed, ifAllowed, keepFresh } from "./page.js";
 import { addReplica, removeReplica } from "./regions.js";
 import * as forms from "./table_forms.js";
+import { storedText } from "./text.js";
 
 /**
  * The parts of DescribeTable's answer that the page shows.
@@ -28,20 +29,24 @@ import * as forms from "./table_forms.js";
  * @property {Index[]} [LocalSecondaryIndexes]
  * @property {VectorIndex[]} [VectorIndexes]
  * @property {{StreamViewType: string}} [StreamSpecification]
+ * @property {string} [LatestStreamArn]
  * @property {{BillingMode: string}} [BillingModeSummary]
  * @property {{ReadCapacityUnits: number, WriteCapacityUnits: number}} ProvisionedThroughput
  * @property {{RegionName: string, ReplicaStatus: string}[]} [Replicas] Those in other regions.
  * @property {boolean} [DeletionProtectionEnabled]
+ * @property {number} [countedMs] This page adds the time of the counts, if it knows one.
  */
 
 const TABLE_ROWS_MAX = 100; // Each row costs one call.
+const REFRESH_MS = 4000;
 const CHANGING_REFRESH_MS = 1000;
+const DESCRIPTIONS_PER_REFRESH = 10; // A long list is described again in turns.
 
 const details = find("table-details", HTMLElement);
 const filter = find("table-filter", HTMLInputElement);
 /** @type {string[]} */
 let names = [];
-/** The answers since the page was opened; undefined for a refused call. @type {Map<string, Table | undefined>} */
+/** The answers, oldest first; undefined for a refused call. @type {Map<string, Table | undefined>} */
 const descriptions = new Map();
 /** @type {import("./api.js").Cluster["tables"]} */
 let usages = [];
@@ -57,7 +62,31 @@ function keyText(described, schema, role) {
   const typeOf = (/** @type {string} */ name) =>
     described.AttributeDefinitions.find((each) => each.AttributeName === name)?.AttributeType;
   const parts = schema.filter((part) => part.KeyType === role);
-  return parts.map(({ AttributeName }) => `${AttributeName} (${typeOf(AttributeName)})`).join(", ") || "–";
+  const texts = parts.map(({ AttributeName }) => `${AttributeName} (${typeOf(AttributeName)})`);
+  return storedText(texts.join(", ") || "–");
+}
+
+/**
+ * DescribeTable also returns 0 for a table or an index that has not been counted.
+ * @param {Table} described @param {number} figure @param {{IndexStatus?: string}} [index]
+ */
+function counted({ countedMs = 0, CreationDateTime, TableStatus }, figure, format = formatNumber, index = {}) {
+  const isCounted = countedMs / 1000 > CreationDateTime && (index.IndexStatus ?? TableStatus) === "ACTIVE";
+  return figure > 0 || isCounted ? format(figure) : "–";
+}
+
+/**
+ * The time is taken before the call, so that it is never newer than the counts.
+ * @param {string} name @returns {Promise<Table | undefined>} nothing if the table does not exist
+ */
+async function describe(name) {
+  const countedMs = usages.find((usage) => usage.name === name)?.countedMs;
+  try {
+    return { ...await describeTable(name), countedMs };
+  } catch (error) {
+    if (!hasType(error, "ResourceNotFoundException")) throw error;
+    return undefined;
+  }
 }
 
 function showList() {
@@ -78,15 +107,12 @@ function showList() {
     ["Partition key", described((each) => keyText(each, each.KeySchema, "HASH"))],
     ["Sort key", described((each) => keyText(each, each.KeySchema, "RANGE"))],
     ["Indexes", described((each) => String(allIndexesOf(each).length)), "number"],
-    ["Items", described((each) => formatNumber(each.ItemCount)), "number"],
-    ["Size", described((each) => formatBytes(each.TableSizeBytes)), "number"],
+    ["Items", described((each) => counted(each, each.ItemCount)), "number"],
+    ["Size", described((each) => counted(each, each.TableSizeBytes, formatBytes)), "number"],
     ["Reads/s", rate("reads"), "number"],
     ["Writes/s", rate("writes"), "number"],
     ["Throttled/s", rate("throttled"), "number"],
-    ["Counted", (name) => {
-      const time = usages.find((usage) => usage.name === name)?.countedMs;
-      return time ? formatTime(time / 1000) : "–";
-    }],
+    ["Counted", described(({ countedMs }) => (countedMs ? formatTime(countedMs / 1000) : "–"))],
     ["", (name) => link("Browse items", `items/${name}`), "number"],
   ], names.length ? "No table matches the filter." : "There are no tables."),
   matching.length > TABLE_ROWS_MAX ? note(`${matching.length} tables match. Use the filter to see the others.`) : "",
@@ -94,12 +120,16 @@ function showList() {
 }
 
 async function describeListedTables() {
-  const missing = matchingNames().slice(0, TABLE_ROWS_MAX).filter((name) => !descriptions.has(name));
-  await Promise.allSettled(missing.map(async (TableName) => {
-    descriptions.set(TableName, undefined);
-    descriptions.set(TableName, (await dynamodb("DescribeTable", { TableName })).Table);
+  const listed = new Set(matchingNames().slice(0, TABLE_ROWS_MAX));
+  for (const name of descriptions.keys()) if (!listed.has(name)) descriptions.delete(name);
+  const oldest = [...descriptions.keys()].slice(0, DESCRIPTIONS_PER_REFRESH);
+  const isDue = (/** @type {string} */ name, described = descriptions.get(name)) =>
+    !described || name === openedTable || isChanging(described) || oldest.includes(name);
+  await Promise.all([...listed].filter((name) => isDue(name)).map(async (name) => {
+    const described = await ifAllowed(`DescribeTable ${name}`, () => describe(name));
+    descriptions.delete(name);
+    descriptions.set(name, described);
   }));
-  showList();
 }
 
 /** @param {Table} described */
@@ -114,27 +144,27 @@ const indexTable = (described) => table(indexesOf(described), [
   ["Kind", (index) => (index.IndexStatus ? "global" : "local")],
   ["Partition key", (index) => keyText(described, index.KeySchema, "HASH")],
   ["Sort key", (index) => keyText(described, index.KeySchema, "RANGE")],
-  ["Projection", ({ Projection }) => Projection.NonKeyAttributes?.join(", ") ?? Projection.ProjectionType],
-  ["Items", (index) => formatNumber(index.ItemCount), "number"],
-  ["Size", (index) => formatBytes(index.IndexSizeBytes), "number"],
+  ["Projection", ({ Projection }) => storedText(Projection.NonKeyAttributes?.join(", ") ?? Projection.ProjectionType)],
+  ["Items", (index) => counted(described, index.ItemCount, formatNumber, index), "number"],
+  ["Size", (index) => counted(described, index.IndexSizeBytes, formatBytes, index), "number"],
   ["", ({ IndexName, IndexStatus }) => (IndexStatus
     ? button("Delete index", () => forms.deleteIndex(described.TableName, IndexName, refresh), IndexName)
     : ""), "number"],
 ], described.VectorIndexes ? "The table has no secondary indexes." : "The table has no indexes.");
 
 /** @param {Table} described */
-const vectorIndexTable = ({ TableName, VectorIndexes }) => (VectorIndexes ? table(VectorIndexes, [
+const vectorIndexTable = (described) => (described.VectorIndexes ? table(described.VectorIndexes, [
   ["Vector index", (index) => index.IndexName],
   ["State", (index) => statusBadge(index.Backfilling ? "BACKFILLING" : index.IndexStatus ?? "")],
-  ["Attribute", (index) => index.VectorAttribute.AttributeName],
+  ["Attribute", (index) => storedText(index.VectorAttribute.AttributeName)],
   ["Dimensions", (index) => formatNumber(index.Dimensions), "number"],
   ["Distance", (index) => index.DistanceFunction],
   ["Search schema", (index) => (index.SearchSchema ?? [])
     .map((part) => part.AttributeName + (part.SearchSchemaElementType === "HASH" ? " (HASH)" : "")).join(", ")],
-  ["Items", (index) => formatNumber(index.ItemCount), "number"],
-  ["Size", (index) => formatBytes(index.IndexSizeBytes), "number"],
+  ["Items", (index) => counted(described, index.ItemCount, formatNumber, index), "number"],
+  ["Size", (index) => counted(described, index.IndexSizeBytes, formatBytes, index), "number"],
   ["", ({ IndexName }) => button("Delete index",
-    () => forms.deleteIndex(TableName, IndexName, refresh, "VectorIndexUpdates"), IndexName), "number"],
+    () => forms.deleteIndex(described.TableName, IndexName, refresh, "VectorIndexUpdates"), IndexName), "number"],
 ], "") : "");
 
 /** A replica's status does not tell whether writes reach it, so it is not green. @param {Table} described */
@@ -151,24 +181,26 @@ const replicaTable = ({ TableName, Replicas = [] }) => table(Replicas, [
  * @param {string} name @param {string} [value] @param {() => void} [change]
  */
 const fact = (name, value, change) => element("div", "", element("dt", "muted", name),
-  element("dd", "", value ?? "unknown", " ", value && change ? button("Change", change, name) : ""));
+  element("dd", "", storedText(value ?? "unknown"), " ", value && change ? button("Change", change, name) : ""));
 
-/** @param {string} TableName @returns {Promise<Table>} */
-async function showDetails(TableName) {
-  const optional = (/** @type {string} */ operation) => dynamodb(operation, { TableName }).catch(() => undefined);
-  const [answer, expiry, backups] = await Promise.all([
-    dynamodb("DescribeTable", { TableName }), optional("DescribeTimeToLive"), optional("DescribeContinuousBackups")]);
-  /** @type {Table} */
-  const described = answer.Table;
-  if (openedTable !== TableName) return described;
+/** @param {Table} described */
+async function showDetails(described) {
+  const { TableName } = described;
+  const optional = (/** @type {string} */ operation) => ifAllowed(operation, () => dynamodb(operation, { TableName }))
+    .catch((error) => {
+      // A table that is being created or deleted has no settings, and a cluster may have no backups.
+      if (!(error instanceof ApiError)) throw error;
+    });
+  const [expiry, backups, hasKeys] = await Promise.all(
+    [optional("DescribeTimeToLive"), optional("DescribeContinuousBackups"), isBucket(described)]);
   const attribute = expiry?.TimeToLiveDescription.AttributeName;
   const recovery = backups?.ContinuousBackupsDescription.PointInTimeRecoveryDescription.PointInTimeRecoveryStatus;
   fill("table-details",
     element("div", "bar", element("h2", "", TableName, " ", statusBadge(described.TableStatus)),
-      isBucket(described) ? link("Browse keys", `buckets/${TableName}`) : "",
+      hasKeys ? link("Browse keys", `buckets/${TableName}`) : "",
       link("Browse items", `items/${TableName}`),
       described.StreamSpecification ? link("Watch changes", `stream/${TableName}`) : "",
-      link("Back up or restore", "backups"),
+      link("Back up or restore", `backups/${TableName}`),
       button("Add index", () => forms.addIndex(described, refresh)),
       button("Add replica", () => addReplica(described, refresh)),
       button("Delete table", () => forms.deleteTable(TableName))),
@@ -187,43 +219,36 @@ async function showDetails(TableName) {
     details.hidden = false;
     details.focus({ preventScroll: true }); // The keyboard would otherwise continue in the list below.
   }
-  return described;
 }
 
 /** @type {() => Promise<void>} */
 const refresh = keepFresh("tables", async () => {
-  const opened = openedTable && await showDetails(openedTable).catch((error) => {
-    if (!(error instanceof ApiError) || error.type !== "ResourceNotFoundException") throw error;
+  const cluster = await ifAllowed("DescribeCluster", describeCluster);
+  usages = cluster?.tables ?? [];
+  const opened = openedTable ? await describe(openedTable) : undefined;
+  if (opened) {
+    await showDetails(opened);
+  } else if (openedTable) {
     fill("table-details", note(`There is no table ${openedTable}. If it was being restored, see the Jobs page.`));
     details.hidden = false;
-  });
-  try {
+  }
+  // A user may be allowed only the opened table.
+  await fillIfAllowed("table-list", async () => {
     names = await listTables();
-  } catch (error) {
-    if (!opened || !(error instanceof ApiError) || !error.isRefusal) throw error;
-    fill("table-list", note(error.message)); // A user may be allowed only this table.
-  }
-  for (const [name, described] of descriptions) {
-    if (!described || name === openedTable || isChanging(described) || !names.includes(name)) descriptions.delete(name);
-  }
-  if (names.length || !opened) await describeListedTables();
-  return [opened, ...descriptions.values()].some((each) => each && isChanging(each)) ? CHANGING_REFRESH_MS : undefined;
+    await describeListedTables();
+    showList();
+  });
+  const changes = [opened, ...descriptions.values()].some((each) => each && isChanging(each));
+  return changes ? CHANGING_REFRESH_MS : Math.max(REFRESH_MS, pauseAfter(cluster));
 });
 
 /** @param {string} [name] of the table whose details are shown */
-export async function openTables(name = "") {
+export function openTables(name = "") {
   openedTable = name;
   details.hidden = true;
   descriptions.clear();
   scrollTo(0, 0);
-  await refresh();
 }
 
-/** @param {import("./api.js").Cluster} cluster */
-export function showTableLoads(cluster) {
-  usages = cluster.tables;
-  if (names.length) showList();
-}
-
-find("create-table", HTMLButtonElement).onclick = forms.createTable;
-filter.oninput = reporting(describeListedTables);
+find("create-table", HTMLButtonElement).onclick = reporting(forms.createTable);
+filter.oninput = refresh;

@@ -1,8 +1,9 @@
 // The Triggers page.
 
 import { triggerCall } from "./api.js";
-import { badge, button, element, fill, keepFresh, note, table } from "./dom.js";
-import { ask } from "./forms.js";
+import { badge, fill, note, prose, table } from "./dom.js";
+import { ask, button } from "./forms.js";
+import { keepFresh } from "./page.js";
 
 /**
  * TriggerInfo of triggers.proto.
@@ -28,27 +29,26 @@ function actionButton({ definition: { name }, state, paused, progress }) {
   if (state === "ended") return "";
   const verb = paused || state === "denied" || progress.hasNewLoss ? "Resume" : "Pause";
   const action = () => triggerCall(`${verb}Trigger`, { trigger: { name } });
-  const question = { title: `${verb} the trigger ${name}`, submit: verb, action, after: openTriggers };
+  const question = { title: `${verb} the trigger ${name}`, submit: verb, action, after: refresh };
   return button(verb, () => ask(question, note(ACTIONS[verb])), name);
 }
 
 /** @type {() => Promise<void>} */
-export const openTriggers = keepFresh("triggers", async () => {
+const refresh = keepFresh("triggers", async () => {
   /** @type {Trigger[]} */
   const triggers = (await triggerCall("ListTriggers")).triggers;
   fill("trigger-list", table(triggers, [
     ["Trigger", ({ definition }) => definition.name],
     ["Table", ({ definition }) => definition.table],
-    ["Target", ({ definition }) =>
-      element("span", "prose narrow", definition.url || definition.function || definition.kinesisStream)],
+    ["Target", ({ definition }) => prose(definition.url || definition.function || definition.kinesisStream, "narrow")],
     ["State", stateBadge],
     ["Lag", ({ lagMs }) => (lagMs === undefined ? "–" : `${(Number(lagMs) / 1000).toFixed(1)} s`), "number"],
     ["Delivered", ({ progress }) => progress.delivered, "number"],
     ["Errors", ({ progress }) => progress.errors, "number"],
     ["Discarded", ({ progress }) => progress.discarded, "number"],
     ["Alarm and last error", ({ alarm, progress }) =>
-      element("span", "prose narrow", [alarm, progress.lastError].filter(Boolean).join("; "))],
+      prose([alarm, progress.lastError].filter(Boolean).join("; "), "narrow")],
     ["", actionButton, "number"],
-  ], "There are no triggers. Create one with ringctl trigger create."));
+  ], "There are no triggers. Create one with `ringctl trigger create`."));
   return REFRESH_MS;
 });

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import fs from "node:fs";
 import {
-  auditEvents, backups, control, createTable, dialogOf, dynamodb, enter, isActive, MARKUP, OPEN, pageTest, picture,
-  press, redisPort, request, secured, shows, signIn, spareNode, submit, until,
+  auditEvents, backups, control, createTable, dialogOf, dynamodb, enter, isActive, MARKUP, OPEN, openAs, pageTest,
+  picture, press, redisPort, request, secured, shows, signIn, spareNode, submit, until,
 } from "./harness.mjs";
 
 const DIGITS = "12345678901234567890123456789012345678";
@@ -157,8 +157,8 @@ function testItems() {
     await press(dialog.locator(".attribute").nth(names.indexOf("gone")), "Remove");
     await press(dialog, "Add an attribute");
     await submit(page, { Attribute: "b" }, "Two attributes are named b");
-    await submit(page, { Attribute: "big", Type: "L", Value: `[{"N": ${DIGITS}}]` }, "write numbers in quotes");
-    await submit(page, { Type: "N", Value: "twelve" }, "ValidationException");
+    await submit(page, { Attribute: "big", Type: "L", Value: `[${DIGITS} 1]` }, "a comma or ] is missing");
+    await submit(page, { Type: "N", Value: "1e999" }, "Invalid request");
     await picture(page, "editor");
     await submit(page, { Value: DIGITS });
     const { gone, ...kept } = Item;
@@ -178,22 +178,18 @@ function testItems() {
     const version = (n, more = {}) => ({ id: { S: "one" }, n: { N: n }, ...more });
     await put("raced", version("1"));
     await page.goto(`${OPEN}/console/#items/raced`);
-    for (const [verb, values, n] of [["Edit", { Value: "100" }, "2"], ["Delete", {}, "3"]]) {
+    for (const [verb, values] of [["Edit", { Value: "100" }], ["Delete", {}]]) {
       await put("raced", version("1"));
       await press(page, verb);
       await dialogOf(page).waitFor();
-      await put("raced", version("1", { added: { S: "meanwhile" } }));
-      await submit(page, values, CHANGED);
-      assert.deepEqual(await stored("raced", "one"), version("1", { added: { S: "meanwhile" } }));
-      // The other writer now comes between the editor's last read and its write.
-      await put("raced", version("1"));
-      await page.route(`${OPEN}/`, async (route) => {
-        if (/(Update|Delete)Item/.test(route.request().headers()["x-amz-target"])) await put("raced", version(n));
+      // The other writer comes just before the editor's write, with an attribute that no condition could name.
+      await page.route("**/console/{Update,Delete}Item", async (route) => {
+        await put("raced", version("1", { added: { S: "meanwhile" } }));
         await route.continue();
       });
       await submit(page, values, CHANGED);
       await page.unrouteAll();
-      assert.deepEqual(await stored("raced", "one"), version(n));
+      assert.deepEqual(await stored("raced", "one"), version("1", { added: { S: "meanwhile" } }));
       await press(dialogOf(page), "Cancel");
     }
   });
@@ -216,11 +212,11 @@ function testBackups() {
     });
     await put("ledger", { id: { S: "one" }, state: { S: "broken" } });
     await page.click("text=Back up or restore");
-    await shows(page, "#history-list tr", /^ledgerrecording\d{4}-.*Z7/);
+    await shows(page, "#history-list tr", /^ledgerrecording\d{4}-.*[+-]\d\d:\d\d7/);
     await page.clock.setFixedTime(Math.round(1000 * latestS) + 120_000);
     await press(page, "Restore to a time");
     await submit(page, { Time: "yesterday" }, "The time is not valid");
-    await submit(page, { Time: "2001-01-01T00:00:00Z" }, "InvalidRestoreTimeException");
+    await submit(page, { Time: "2001-01-01T00:00:00Z" }, "Invalid restore time");
     await picture(page, "restore");
     await submit(page, { Time: "2 minutes ago" });
     await shows(page, "#table-details h2", "ledger-restored active");
@@ -265,25 +261,21 @@ function testBackups() {
   pageTest("the calls on jobs obey policies and are audited", async (page) => {
     const call = (method, input) => page.evaluate(async ([method, input]) =>
       (await import("/console/api.js")).jobCall(method, input).then(() => "allowed", String), [method, input]);
-    const signInAs = async (name) => {
-      await page.goto("about:blank");
-      await signIn(page, secured.users[name]);
-      await page.locator("#sign-out").waitFor();
-    };
+    const signInAs = (name) => openAs(page, name);
     const schedule = { name: "daily", everyS: 86_400, keepS: 86_400 };
     await signInAs("lister");
     await page.click("nav >> text=Jobs");
     await page.locator("#job-list > *").waitFor();
-    assert.match(await call("CancelJob", { job: "1" }), /AccessDenied.*ringleader:CancelJob/);
-    assert.match(await call("ListBackups"), /AccessDenied.*dynamodb:ListBackups/);
-    assert.match(await call("ScheduleBackups", { schedule }), /AccessDenied.*ringleader:ScheduleBackups/);
+    assert.match(await call("CancelJob", { job: "1" }), /Access denied.*ringleader:CancelJob/);
+    assert.match(await call("ListBackups"), /Access denied.*dynamodb:ListBackups/);
+    assert.match(await call("ScheduleBackups", { schedule }), /Access denied.*ringleader:ScheduleBackups/);
     await page.evaluate(() => { location.hash = "tables"; });
     await press(page, "Create table");
-    await submit(page, { "Table name": "mine", "Partition key": "id" }, /AccessDenied.*dynamodb:CreateTable/);
+    await submit(page, { "Table name": "mine", "Partition key": "id" }, /Access denied.*dynamodb:CreateTable/);
     await signInAs("planner");
-    assert.match(await call("ListJobs"), /AccessDenied.*ringleader:ListJobs/);
-    assert.match(await call("ScheduleBackups"), /AccessDenied.*ringleader:BackUpCluster/);
-    assert.match(await call("ScheduleBackups", { table: "pets", schedule }), /AccessDenied.*dynamodb:CreateBackup/);
+    assert.match(await call("ListJobs"), /Access denied.*ringleader:ListJobs/);
+    assert.match(await call("ScheduleBackups"), /Access denied.*ringleader:BackUpCluster/);
+    assert.match(await call("ScheduleBackups", { table: "pets", schedule }), /Access denied.*dynamodb:CreateBackup/);
     await signInAs("root");
     assert.equal(await call("ScheduleBackups", { table: "pets", schedule }), "allowed");
     await page.click("nav >> text=Backups");
@@ -296,7 +288,7 @@ function testBackups() {
     await until(() => auditEvents("--user", "lister", "--errors", "--event", "CancelJob").length === 1);
     await page.goto("about:blank");
     await page.goto(`${secured.url}/console/`);
-    assert.match(await call("ListJobs"), /MissingAuthenticationToken/);
+    assert.match(await call("ListJobs"), /Missing authentication token/);
   });
 }
 
@@ -319,14 +311,16 @@ function testRedis() {
     assert.equal(await page.locator("main img, main script").count(), 0);
     await page.fill("#redis-prefix", "brief");
     await press(page, "Open key");
-    await shows(page, "#error", "The key does not exist");
+    await shows(page, "#action-error", "The key does not exist");
     await enter(page, { "Key or prefix": "k", "Database": "1" });
     const listed = [];
     for (let hasMore = true; hasMore;) {
       await shows(page, "#redis-keys", /^(KeyTypeExpiresk\d|There are no more)/);
-      listed.push(...await page.locator("#redis-keys .prose").allTextContents());
+      const keys = await page.textContent("#redis-keys");
+      listed.push(...await page.locator("#redis-keys .text").allTextContents());
       hasMore = await page.isVisible("#redis-next");
       if (hasMore) await page.click("#redis-next");
+      if (hasMore) await until(async () => await page.textContent("#redis-keys") !== keys);
     }
     assert.deepEqual(listed.sort(), numbers.map((i) => `k${i}`).sort());
     assert.match((await request("POST", "/console/redis", {}, '{"database": 16}')).text, /ValidationException/);
@@ -335,11 +329,11 @@ function testRedis() {
   pageTest("a user reads only the Redis keys that the policies allow", async (page) => {
     await signIn(page, secured.users.shopper);
     await page.click("nav >> text=Redis");
-    await shows(page, "#error", /AccessDenied.*RedisRead/);
-    for (const [key, answer] of [["shop:1", "The key does not exist"], ["bank:1", /AccessDenied.*RedisRead/]]) {
+    await shows(page, "#redis-keys", /Access denied.*RedisRead/);
+    for (const [key, answer] of [["shop:1", "The key does not exist"], ["bank:1", /Access denied.*RedisRead/]]) {
       await page.fill("#redis-prefix", key);
       await press(page, "Open key");
-      await shows(page, "#error", answer);
+      await shows(page, "#action-error", answer);
     }
     await until(() => auditEvents("--user", "shopper", "--errors", "--event", "RedisRead").length === 2);
   });
@@ -370,7 +364,8 @@ export function testChanges() {
     assert.equal(await page.locator("main img, main script").count(), 0);
     await picture(page, "stream");
     await page.click("nav >> text=Partitions");
-    await rowOf(page, "#splits", id).waitFor();
+    await shows(page, "#splits tr", new RegExp(`${id}.*operator$`));
+    await shows(page, "#partition-list [data-title='Split for']", "operator");
   });
 
   pageTest("an item is edited while replicas move to a new node, and the Partitions page follows", async (page) => {

@@ -6,6 +6,8 @@ import http from "node:http";
 import { test } from "node:test";
 import { testActivity, testSearchAndPlainJson } from "./activity.mjs";
 import { testChanges } from "./changes.mjs";
+import { testEditor } from "./editor.mjs";
+import { testFreshness } from "./freshness.mjs";
 import {
   auditEvents, browser, createTable, dynamodb, gateway, isActive, MARKUP, OPEN, otherSitePort, pageTest, picture, pids,
   port, request, runStatement, secured, shows, signIn, submit, target, until,
@@ -24,7 +26,7 @@ await Promise.all(Array.from({ length: 60 }, (_, i) =>
 pageTest("the overview shows the ring, the nodes and charts that follow the traffic", async (page) => {
   await page.goto(`${OPEN}/console`);
   await shows(page, "#ring-center", "4 partitions");
-  await shows(page, "#tiles", /Nodes up3 of 3Coordinators up3 of 3/);
+  await shows(page, "#tiles", /Nodes up3 of 3.*Coordinators up3 of 3/);
   assert.equal(await page.locator("#nodes tbody tr").count(), 3);
   await page.hover("#ring-drawing", { position: { x: 300, y: 75 } });
   await shows(page, "#ring-center", /Partition 1Led by node \d/);
@@ -139,11 +141,11 @@ pageTest("statements write, read and report their errors", async (page) => {
   await shows(page, "#results", "The statement was executed.");
   await runStatement(page, "SELECT * FROM hostile WHERE id = 'né'");
   await shows(page, "#item-list", digits);
-  await shows(page, "#item-list", "{'a': [true, NULL, <<'b'>>]}");
+  await shows(page, "#item-list", '{"a": [true, null, <<"b">>]}');
   await runStatement(page, "-- an update\nFROM hostile WHERE id = 'né' SET n = 1");
   await shows(page, "#results", "The statement was executed.");
   await runStatement(page, "SELEKT");
-  await shows(page, "#error", "ValidationException");
+  await shows(page, "#action-error", "Invalid request");
   assert.ok(await page.isHidden("#results"));
 });
 
@@ -156,7 +158,7 @@ pageTest("markup in values and attribute names is shown as text", async (page) =
   await page.click("#table-details >> text=Browse items");
   await shows(page, "#item-list th", MARKUP);
   await page.locator("#item-list tbody tr", { hasText: MARKUP }).getByText("View").click();
-  assert.deepEqual(JSON.parse(await page.textContent("#item-json")), Item);
+  assert.deepEqual(JSON.parse(await page.textContent("dialog pre")), Item);
   await page.keyboard.press("Escape");
   await page.locator("#item-list tbody tr", { hasText: MARKUP }).getByText("Edit").click();
   assert.equal(await page.locator("dialog.question textarea").first().inputValue(), MARKUP);
@@ -226,7 +228,7 @@ pageTest("pages of other sites and of rebound names reach neither the console no
 
 pageTest("a secured cluster shows nothing without valid keys", async (page) => {
   await signIn(page, { ...secured.users.root, secret: "wrong" });
-  await shows(page, "#error", "InvalidSignatureException");
+  await shows(page, "#action-error", "Invalid signature");
   assert.ok(await page.isHidden("nav"));
   for (const path of ["/console/cluster", "/console/session"]) {
     const answer = await page.evaluate(async (path) => (await fetch(path, { method: "POST" })).text(), path);
@@ -252,14 +254,14 @@ pageTest("the secret is neither sent nor stored, and signing out forgets it", as
 
 pageTest("a user can do only what the policies allow, and refusals are audited", async (page) => {
   await signIn(page, secured.users.reader);
-  await shows(page, "#error", /AccessDenied.*ringleader:DescribeCluster/);
+  await shows(page, "#error", /Access denied.*ringleader:DescribeCluster/);
   await page.click("nav >> text=Items");
   await runStatement(page, "SELECT * FROM pets");
   await shows(page, "#item-list", "one of the pets");
   await runStatement(page, "SELECT * FROM salaries");
-  await shows(page, "#error", /AccessDenied.*salaries/);
+  await shows(page, "#action-error", /Access denied.*salaries/);
   await runStatement(page, "DELETE FROM pets WHERE id = 'one of the pets'");
-  await shows(page, "#error", /AccessDenied.*PartiQLDelete/);
+  await shows(page, "#action-error", /Access denied.*PartiQLDelete/);
   await until(() => auditEvents("--user", "reader", "--errors", "--event", "DescribeCluster").length === 1);
   await until(() => auditEvents("--user", "reader", "--event", "ConsoleLogin").length === 1);
 });
@@ -269,7 +271,7 @@ pageTest("temporary keys work with their session token", async (page) => {
   await shows(page, "#caller", "user/watcher");
   await shows(page, "#tiles", "Nodes up1 of 1");
   await page.click("nav >> text=Tables");
-  await shows(page, "#error", /AccessDenied.*ListTables/);
+  await shows(page, "#table-list", /Access denied.*ListTables/);
 });
 
 testChanges();
@@ -279,6 +281,8 @@ testKeyValue();
 testRegions();
 testActivity();
 testSearchAndPlainJson();
+testEditor();
+testFreshness();
 
 // This test ends the open cluster, so it comes last.
 pageTest("the overview reports a lost node, a lost majority and a lost coordinator", async (page) => {
@@ -286,7 +290,8 @@ pageTest("the overview reports a lost node, a lost majority and a lost coordinat
   await shows(page, "#ring-center", /[45] partitions/);
   process.kill(pids["node-2"], "SIGKILL");
   await shows(page, "#alarms", /Node \d at .* (has disconnected|is unresponsive)/);
-  assert.match(await page.textContent("#nodes"), /unresponsive/);
+  assert.match(await page.textContent("#nodes"), /unresponsive.*–––/);
+  assert.doesNotMatch(await page.textContent("#tiles"), /Healthy partitions(\d) of \1/);
   for (const name of ["coordinator-1", "coordinator-2"]) process.kill(pids[name], "SIGKILL");
   await shows(page, "#alarms", "The metadata leader does not answer");
   await shows(page, "#rate", "All gateways –");
@@ -295,6 +300,7 @@ pageTest("the overview reports a lost node, a lost majority and a lost coordinat
   await shows(page, "#ring-center", /[45] partitions/);
   process.kill(pids["coordinator-0"], "SIGKILL");
   await shows(page, "#error", "does not answer");
+  await shows(page, "#tiles", "StatusUnknown");
 });
 
 test.after(() => Promise.all([browser.close(), otherSite.close()]));

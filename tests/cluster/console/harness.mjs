@@ -16,9 +16,9 @@ export const MARKUP = `<img src=x onerror="window.wasRun=true"><script>window.wa
 export const browser = await launch();
 
 /** Declares a test with a page of its own. An uncaught error or a violation of the security policy fails it. */
-export function pageTest(name, body) {
+export function pageTest(name, body, options = {}) {
   test(name, async () => {
-    const context = await browser.newContext({ ignoreHTTPSErrors: true });
+    const context = await browser.newContext({ ignoreHTTPSErrors: true, ...options });
     context.setDefaultTimeout(WAIT_MAX_MS);
     const page = await context.newPage();
     const errors = [];
@@ -70,11 +70,11 @@ export async function until(condition, waitMaxMs = WAIT_MAX_MS) {
 export const isActive = async (TableName) =>
   (await dynamodb("DescribeTable", { TableName })).Table.TableStatus === "ACTIVE";
 
-export async function createTable(TableName, indexed) {
+export async function createTable(TableName, indexed, AttributeType = "S") {
   const key = (AttributeName) => [{ AttributeName, KeyType: "HASH" }];
   await dynamodb("CreateTable", {
     TableName, BillingMode: "PAY_PER_REQUEST", KeySchema: key("id"),
-    AttributeDefinitions: ["id", indexed].map((AttributeName) => ({ AttributeName, AttributeType: "S" })),
+    AttributeDefinitions: ["id", indexed].map((AttributeName) => ({ AttributeName, AttributeType })),
     GlobalSecondaryIndexes: [{ IndexName: "second", KeySchema: key(indexed), Projection: { ProjectionType: "ALL" } }],
   });
   await until(() => isActive(TableName));
@@ -86,12 +86,19 @@ export async function runStatement(page, statement) {
   await page.click("#run");
 }
 
-export async function signIn(page, { key_id: keyId, secret, token }) {
-  await page.goto(`${secured.url}/console/`);
+export async function signIn(page, { key_id: keyId, secret, token }, fragment = "") {
+  await page.goto(`${secured.url}/console/#${fragment}`);
   await page.fill("#key-id", keyId);
   await page.fill("#secret", secret);
   await page.fill("#token", token);
   await page.click("#login button");
+}
+
+/** Opens a page of the secured cluster as one of its users. */
+export async function openAs(page, name, fragment = "") {
+  await page.goto("about:blank");
+  await signIn(page, secured.users[name], fragment);
+  await page.locator("#sign-out").waitFor();
 }
 
 export function auditEvents(...filters) {

@@ -33,6 +33,8 @@ export function testKeyValue() {
     assert.deepEqual(await column(page, "#bucket-keys", "Value"), [MARKUP, "\\xff\\x00a", "7"]);
     assert.equal(await page.locator("main img, main script").count(), 0);
     await picture(page, "buckets");
+    await page.selectOption("#bucket-name", "hashed");
+    await shows(page, "#bucket-keys tr", "grün");
     await page.goto(`${OPEN}/console/#buckets/music`);
     await shows(page, "#error", "music is not a bucket");
     for (const name of ["hashed", "ordered"]) control("table", "delete", name);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import {
-  auditEvents, createTable, dialogOf, dynamodb, OPEN, pageTest, peer, picture, press, secured, shows, signIn, submit,
+  auditEvents, createTable, dialogOf, dynamodb, OPEN, openAs, pageTest, peer, picture, press, shows, submit,
   target, until,
 } from "./harness.mjs";
 
@@ -38,7 +38,8 @@ export function testRegions() {
     await protect(page);
     await picture(page, "replicas");
     await press(page, "Add replica");
-    await shows(page, "#error", "There is no further region.");
+    await shows(page, "#action-error", "There is no further region.");
+    await page.keyboard.press("Escape");
     await page.click("text=Lag and errors");
     await shows(page, "#replica-list tr", /^worldwideus-east-1active\d+\.\d s$/);
 
@@ -66,23 +67,17 @@ export function testRegions() {
   });
 
   pageTest("the calls on regions obey policies and are audited", async (page) => {
-    const openAs = async (name, fragment) => {
-      await page.goto("about:blank");
-      await signIn(page, secured.users[name]);
-      await page.locator("#sign-out").waitFor();
-      await page.evaluate((hash) => { location.hash = hash; }, fragment);
-    };
-    await openAs("keeper", "regions");
-    await shows(page, "#error", /AccessDenied.*ringleader:ListRegions/);
-    await openAs("keeper", "tables/events");
+    await openAs(page, "keeper", "regions");
+    await shows(page, "#error", /Access denied.*ringleader:ListRegions/);
+    await openAs(page, "keeper", "tables/events");
     await press(page, "Add replica");
     await submit(page, { Region: "nowhere" }, /nowhere/);
     await submit(page, { Region: "us-east-1" });
     await shows(page, "#table-details tr", /^us-east-1active/);
     await protect(page);
     await press(page, "Remove replica");
-    await submit(page, CONFIRMED, /AccessDenied.*DeleteTableReplica/);
-    await openAs("root", "stream/events");
+    await submit(page, CONFIRMED, /Access denied.*DeleteTableReplica/);
+    await openAs(page, "root", "stream/events");
     await shows(page, "#change-list", "Waiting for changes.");
     await page.click("nav >> text=Regions");
     await page.click("#replica-list >> text=events");

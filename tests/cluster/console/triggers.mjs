@@ -44,12 +44,12 @@ export function testTriggers() {
       await page.click("nav >> text=Triggers");
     };
     await openAs("watcher");
-    await shows(page, "#error", /AccessDenied.*lambda:ListEventSourceMappings/);
+    await shows(page, "#error", /Access denied.*lambda:ListEventSourceMappings/);
     await openAs("pauser");
     await press(page, "Pause");
     await submit(page);
     await press(page, "Resume");
-    await submit(page, {}, /AccessDenied.*dynamodb:DescribeStream/);
+    await submit(page, {}, /Access denied.*dynamodb:DescribeStream/);
     await openAs("root");
     await press(page, "Resume");
     await submit(page);

@@ -1,0 +1,97 @@
+// The one notation in which the console shows and reads a value. It is JSON, with <<"a", "b">> for a set and
+// base64:AQI= for a binary value. Numbers stay text, which keeps all 38 digits.
+
+import { INVISIBLE } from "./text.js";
+
+/** @typedef {import("./items.js").Value} Value */
+
+const TOKEN = /"(?:[^"\\]|\\.)*"|<<|>>|base64:[\w+/=]*|[\w.+-]+|\S/g;
+const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+
+/** @param {string} character */
+const escaped = (character) =>
+  character.split("").map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`).join("");
+
+/** @param {Value} value @returns {string} */
+export function formatValue(value) {
+  const members = value.SS?.map((S) => ({ S })) ?? value.NS?.map((N) => ({ N })) ?? value.BS?.map((B) => ({ B }));
+  if (members) return `<<${members.map(formatValue).join(", ")}>>`;
+  if (value.L) return `[${value.L.map(formatValue).join(", ")}]`;
+  const entries = value.M && Object.entries(value.M).map(([S, each]) => `${formatValue({ S })}: ${formatValue(each)}`);
+  if (entries) return `{${entries.join(", ")}}`;
+  if (value.S !== undefined) return JSON.stringify(value.S).replace(INVISIBLE, escaped);
+  if (value.B !== undefined) return `base64:${value.B}`;
+  return value.N ?? String(value.BOOL ?? null);
+}
+
+/** @param {Value[]} members @returns {Value} */
+function setOf(members) {
+  const types = [...new Set(members.flatMap(Object.keys))].join();
+  if (!/^[SNB]$/.test(types)) throw new Error("a set needs strings, numbers or binary values, and only one kind");
+  return { [`${types}S`]: members.flatMap(Object.values) };
+}
+
+/** @param {[string, Value][]} entries @returns {Value} */
+function mapOf(entries) {
+  const names = new Set();
+  const twice = entries.find(([name]) => names.size === names.add(name).size);
+  if (twice) throw new Error(`a map has two members named ${formatValue({ S: twice[0] })}`);
+  return { M: Object.fromEntries(entries) };
+}
+
+/** Reverses formatValue. @param {string} text @returns {Value} */
+export function parseValue(text) {
+  const tokens = (text.match(TOKEN) ?? []).reverse();
+  const takes = (/** @type {string} */ token) => tokens.at(-1) === token && Boolean(tokens.pop());
+  const missing = (/** @type {string} */ what) =>
+    new Error(`${what} is missing ${tokens.length ? `before ${tokens.at(-1)?.slice(0, 30)}` : "at the end"}`);
+  /** @template T @param {string} end @param {() => T} read */
+  function list(end, read) {
+    const members = [];
+    while (!takes(end)) {
+      if (members.length > 0 && !takes(",")) throw missing(`a comma or ${end}`);
+      members.push(read());
+    }
+    return members;
+  }
+  /** @returns {string} */
+  function string() {
+    if (!/^".+/s.test(tokens.at(-1) ?? "")) throw missing("a value or a name, such as \"text\" in double quotes,");
+    try {
+      return JSON.parse(tokens.pop() ?? "");
+    } catch {
+      throw new Error("a string in quotes needs \\n for a line end, and \\\\ for a backslash");
+    }
+  }
+  /** @returns {[string, Value]} */
+  function entry() {
+    const name = string();
+    if (!takes(":")) throw missing("a colon");
+    return [name, value()];
+  }
+  /** @returns {Value} */
+  function value() {
+    const next = tokens.at(-1) ?? "";
+    if (takes("[")) return { L: list("]", value) };
+    if (takes("{")) return mapOf(list("}", entry));
+    if (takes("<<")) return setOf(list(">>", value));
+    if (takes("null")) return { NULL: true };
+    if (takes("true") || takes("false")) return { BOOL: next === "true" };
+    if (NUMBER.test(next) && takes(next)) return { N: next };
+    if (next.startsWith("base64:") && takes(next)) return { B: next.slice("base64:".length) };
+    return { S: string() };
+  }
+  const parsed = value();
+  if (tokens.length > 0) throw new Error(`the value ends before ${tokens.at(-1)?.slice(0, 30)}`);
+  return parsed;
+}
+
+/** Returns the same text for values that differ only in the order of their maps and sets. @param {unknown} value */
+const fingerprint = (value) => JSON.stringify(value, (name, part) => {
+  if (Array.isArray(part)) return /^[SNB]S$/.test(name) ? [...part].sort() : part;
+  if (typeof part !== "object") return part;
+  return Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)));
+});
+
+/** Compares values or items. @param {unknown} a @param {unknown} b */
+export const isSame = (a, b) => fingerprint(a) === fingerprint(b);

@@ -1,0 +1,152 @@
+// Keeps the open page fresh, shows its age, and marks it as old while it cannot be read.
+
+import { abandonReads, AbandonedRead, ApiError, checkServer, silentServer } from "./api.js";
+import { fill, find, formatTime, messageOf, note, sentence } from "./dom.js";
+
+/**
+ * @typedef {object} Page
+ * @property {HTMLElement} section
+ * @property {() => Promise<number>} read
+ * @property {() => void} whenOld
+ * @property {number} [readMs] When the last successful read began, by performance.now().
+ * @property {number} [readTime] The same in seconds since 1970.
+ * @property {boolean} [isCurrent] A read has succeeded since the page was opened, or since its tab was hidden.
+ * @property {{startedMs: number}} [reading]
+ * @property {unknown} [error] of the last read
+ */
+
+const TICK_MS = 500;
+const RETRY_MS = 2000;
+const READ_MS_MAX = 4000; // After this time, the content counts as old although its read may still succeed.
+
+/** @type {Map<string, Page>} */
+const pages = new Map();
+/** @type {Page | undefined} */
+let opened;
+let timer = 0;
+/** The refusals since the page was opened, by the name of their read. @type {Map<string, ApiError>} */
+const refusals = new Map();
+
+/** @param {unknown} error @returns {error is ApiError} */
+const isRefusal = (error) => error instanceof ApiError && error.isRefusal;
+
+/** @param {number} seconds */
+const formatAge = (seconds) => (seconds < 120 ? `${Math.floor(seconds)} s` : `${Math.floor(seconds / 60)} min`);
+
+function showAge() {
+  if (!opened) return;
+  const { section, readMs, readTime, reading, error } = opened;
+  const isSlow = reading && performance.now() - reading.startedMs > READ_MS_MAX;
+  const trouble = silentServer() ?? error ?? (isSlow ? "The cluster has not answered yet." : undefined);
+  if (trouble && !section.classList.contains("old")) opened.whenOld();
+  section.classList.toggle("old", Boolean(trouble));
+  section.classList.toggle("stale", Boolean(trouble) || !opened.isCurrent);
+  fill("age", readMs === undefined ? "Not read yet" : `Updated ${formatAge((performance.now() - readMs) / 1000)} ago`);
+  const since = readTime === undefined ? "" : `This page is old: it is from ${formatTime(readTime)}. `;
+  fill("error", ...trouble ? [since, sentence(messageOf(trouble))] : []);
+}
+
+/** @param {Page} page */
+async function readPage(page) {
+  clearTimeout(timer);
+  const reading = page.reading = { startedMs: performance.now() };
+  const time = Date.now() / 1000;
+  let pauseMs = RETRY_MS;
+  try {
+    pauseMs = await page.read();
+    Object.assign(page, { readMs: reading.startedMs, readTime: time, isCurrent: true, error: undefined });
+    page.section.classList.remove("old");
+  } catch (error) {
+    if (error instanceof AbandonedRead) return;
+    page.error = error;
+  }
+  if (page !== opened || page.reading !== reading) return;
+  page.reading = undefined;
+  showAge();
+  // Each further attempt would add a refusal to the audit trail.
+  if (!isRefusal(page.error)) timer = setTimeout(() => document.hidden || readPage(page), pauseMs);
+}
+
+/** @param {Page | undefined} page */
+async function refresh(page) {
+  if (!page || page !== opened) return;
+  abandonReads();
+  await readPage(page);
+}
+
+/**
+ * Registers the page with this id, and returns a function that reads it now and then repeatedly while it is visible.
+ * That function ends the earlier reads, so a late answer never overwrites a newer one. It reports errors itself.
+ * @param {string} id
+ * @param {() => Promise<number>} read Fills the page, and returns the pause before the next read in milliseconds.
+ * @param {() => void} whenOld Withdraws what must not stay on an old page.
+ */
+export function keepFresh(id, read, whenOld = () => {}) {
+  const page = { section: find(id, HTMLElement), read, whenOld };
+  pages.set(id, page);
+  return () => refresh(page);
+}
+
+/** Shows and reads the page with this id. @param {string} id */
+export function openPage(id) {
+  opened = pages.get(id);
+  for (const page of pages.values()) {
+    page.section.hidden = page !== opened;
+    Object.assign(page, { isCurrent: false, reading: undefined, error: undefined });
+  }
+  refusals.clear();
+  showAge();
+  refresh(opened);
+}
+
+/**
+ * Makes a read that the page can do without. Returns nothing if the user's policies refuse it, and does not repeat
+ * it then. Any other failure is the page's.
+ * @template T @param {string} name @param {() => Promise<T>} read
+ */
+export async function ifAllowed(name, read) {
+  try {
+    return refusals.has(name) ? undefined : await read();
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    refusals.set(name, error);
+    return undefined;
+  }
+}
+
+/**
+ * Fills a part of a page, or shows there why the user may not read it.
+ * @param {string} id @param {() => Promise<void>} read
+ */
+export async function fillIfAllowed(id, read, name = id) {
+  await ifAllowed(name, read);
+  if (refusals.has(name)) fill(id, note(messageOf(refusals.get(name))));
+}
+
+/** Reads the open page again, unless it is being read or was refused. */
+function resume() {
+  if (opened && !opened.reading && !isRefusal(opened.error)) readPage(opened);
+}
+
+/** Starts to watch the server. Its checks need no permission, and do not wait for the cluster. */
+export function watchServer() {
+  let wasSilent = false;
+  setInterval(() => {
+    if (document.hidden) return;
+    checkServer();
+    if (wasSilent && !silentServer()) resume();
+    wasSilent = Boolean(silentServer());
+    showAge();
+  }, TICK_MS);
+  document.addEventListener("visibilitychange", () => {
+    if (document.hidden || !opened) return;
+    opened.isCurrent = false;
+    resume();
+    showAge();
+  });
+  find("refresh", HTMLButtonElement).onclick = () => {
+    refusals.clear();
+    refresh(opened);
+  };
+  find("freshness", HTMLElement).hidden = false;
+}
