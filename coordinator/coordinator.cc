@@ -143,7 +143,7 @@ void Coordinator::OpenControl() {
                                          options_.balancer.alive_timeout / 2);
   relocation_ = std::make_unique<Relocation>(
       *director_, *formation_, seams_.clock,
-      options_.canonical_directory.empty() ? options_.directory : options_.canonical_directory,
+      options_.directory_id.empty() ? options_.directory : options_.directory_id,
       [this](const absl::Status& status) { Fail(status); });
 }
 

@@ -52,8 +52,8 @@ struct CoordinatorOptions {
   bool is_temporary = false;  // its data is not synced, so no other coordinator may join
   std::string listen;         // empty: its own address
   std::string directory;
-  std::string canonical_directory;  // the same as an absolute path; empty: it is one already
-  uint32_t partitions = 64;         // a power of two; 0: few, and more as nodes join
+  std::string directory_id;  // differs for a copy on the same machine; empty: `directory`
+  uint32_t partitions = 64;  // a power of two; 0: few, and more as nodes join
   uint32_t replicas = 3;
   VersionRange versions;  // that this build can run
   BalancerOptions balancer;

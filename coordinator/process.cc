@@ -1,5 +1,7 @@
 #include "coordinator/process.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
@@ -136,6 +138,17 @@ absl::Status FitToDirectory(const ProcessSettings& settings, FileSystem& files, 
                    settings.joins_itself || options.number != 0);
 }
 
+// Containers mount different directories at one path, so the inode is part of the name.
+absl::StatusOr<std::string> DirectoryIdOf(const std::string& directory) {
+  RETURN_IF_ERROR(CreateDirectories(PosixFileSystem(), directory));
+  std::error_code error;
+  const std::string path = std::filesystem::canonical(directory, error);
+  struct stat found = {};
+  if (error || stat(path.c_str(), &found) != 0)
+    return absl::FailedPreconditionError(absl::StrCat(directory, " cannot be examined"));
+  return absl::StrCat(path, ", inode ", found.st_ino);
+}
+
 CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
   CoordinatorOptions options;
   options.cluster = settings.cluster;
@@ -157,9 +170,6 @@ CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
   if (settings.joins_itself) options.found_delay = kFoundDelay;
   options.listen = ListenAddressFor(settings.Listen());
   options.directory = settings.data;
-  std::error_code ignored;
-  options.canonical_directory =
-      std::filesystem::weakly_canonical(std::filesystem::absolute(settings.data, ignored), ignored);
   options.versions = BuildVersions();
   options.partitions = static_cast<uint32_t>(settings.partitions);
   options.replicas = static_cast<uint32_t>(settings.replicas);
@@ -350,6 +360,7 @@ absl::Status Process::Start() {
     parts.network = settings.in_process->Wrap(std::move(parts.network), settings.Advertise());
   CoordinatorOptions options = parts.access.AddTo(OptionsOf(settings));
   options.process = parts.standard->Probes();
+  ASSIGN_OR_RETURN(options.directory_id, DirectoryIdOf(settings.data));
   RETURN_IF_ERROR(
       FitToDirectory(settings, parts.encryption->file_system(), *parts.network, options));
   ASSIGN_OR_RETURN(parts.coordinator,

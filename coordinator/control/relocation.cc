@@ -70,6 +70,8 @@ Relocation::Relocation(Director& director, Formation& formation, const Clock& cl
       directory_(std::move(directory)),
       failed_(std::move(failed)) {
   store_.set_settled(!formation_.members().has_moved() || MUTANT("copy-trusts-addresses"));
+  // `ringleader start` may choose other ports at each start, and needs no --join then.
+  if (!MayBeCopy()) formation_.members().Trust();
 }
 
 void Relocation::Maintain() {

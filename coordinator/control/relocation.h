@@ -3,7 +3,8 @@
 // (coordinator/placement.md, "Moves and copies").
 //
 // Until it is settled, such a coordinator calls only the addresses in its options and those that
-// have called it. It serves no map, sends no directive and runs no job. It settles in two ways:
+// have called it, unless it is on the same host and in the same directory as before. It serves no
+// map, sends no directive and runs no job. It settles in two ways:
 //
 //   it reaches a settled member   the cluster has stayed, and only this coordinator has moved
 //   it becomes the leader         it marks the address of each server that has not called as former
@@ -25,7 +26,7 @@ namespace ringleader::coordinator {
 class Relocation {
  public:
   // The references outlive the object. `failed` gets the reason why the process must end.
-  // `directory` is the canonical path of the data.
+  // `directory` is CoordinatorOptions::directory_id.
   Relocation(Director& director, Formation& formation, const Clock& clock, std::string directory,
              std::function<void(const absl::Status&)> failed);
 

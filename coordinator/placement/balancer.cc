@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "common/base/check.h"
+#include "common/net/address.h"
 #include "coordinator/placement/balancer_round.h"
 #include "coordinator/placement/quorum_recovery.h"
 
@@ -18,11 +20,11 @@ constexpr Duration kArrivalsQuiet = std::chrono::seconds(2);
 }  // namespace
 
 bool Balancer::IsSuperseded(const Metadata& metadata, const v1::Node& node, bool by_alive) {
+  const absl::string_view address = absl::StripPrefix(node.address(), kFormerAddressMark);
   return std::any_of(metadata.nodes().begin(), metadata.nodes().end(), [&](const auto& other) {
     const v1::Node& younger = other.second.node();
     const bool is_there = younger.alive() && younger.state() != v1::NODE_STATE_REMOVED;
-    return other.first > node.id() && younger.address() == node.address() &&
-           (is_there || !by_alive);
+    return other.first > node.id() && younger.address() == address && (is_there || !by_alive);
   });
 }
 

@@ -232,6 +232,7 @@ absl::StatusOr<std::shared_ptr<const std::string>> LostMetadata::ContentsToResto
     if (heard != refused_.end() && heard->second.address == node.address()) continue;
     node.set_address(MarkedAsFormer(node.address()));
     node.clear_admin_address();
+    node.set_alive(false);
   }
   return std::make_shared<const std::string>(contents.SerializeAsString());
 }

@@ -69,7 +69,7 @@ bool DisasterGuard::MayServe() {
   if (!are_closed) return serves_;
   if (std::exchange(confirmed_at_, checked_at_) != checked_at_) runtime_.Confirm(*checked_at_);
   if (serves_) return true;
-  if (!checked_at_.has_value()) {
+  if (!checked_at_.has_value() && check_wait_ > Duration(0)) {
     if (WaiterElapsed(opened_, clock_.Now()) < check_wait_) return false;
     LogWarning(
         "no coordinator has confirmed that this data directory is current. Its replicas follow "

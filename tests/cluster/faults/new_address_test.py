@@ -41,6 +41,8 @@ class NewAddressTest(unittest.TestCase):
                 cluster.start(name)
                 cluster.coordinators = ",".join(addresses)
                 await_members(cluster, addresses)
+                copy = Path(cluster.directory, "node-0", "metadata-copy")
+                await_true(120, lambda: addresses[number].encode() in copy.read_bytes(), lambda: cluster.log("node-0"))
             # The node and two of the coordinators know the present addresses only from the cluster.
             for name in ("node-0", "coordinator-0", "coordinator-1"):
                 cluster.kill(name)

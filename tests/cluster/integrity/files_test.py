@@ -17,7 +17,7 @@ SEED = int(os.environ.get("DAMAGE_SEED", "1"))
 SHARED = ["log/*.segment", "log-witness", "progress", "promise-length", "outgoing/promised-until", "keyring*"]
 KINDS = [*(("node", pattern) for pattern in [
     *SHARED, "groups/*.*/*/*.ldb", "groups/*.*/*/MANIFEST-*", "groups/*.*/*/CURRENT", "identity", "plans/*", "peers",
-    "cluster-version", "metadata-c*", "scrub-position"]),
+    "address", "cluster-version", "metadata-c*", "scrub-position"]),
     *(("coordinator", pattern) for pattern in [*SHARED, "groups/*.*/*/metadata", "coordinator.identity"])]
 
 

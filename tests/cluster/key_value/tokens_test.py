@@ -1,5 +1,6 @@
 """Protects fencing tokens: they rise through a prune, a restore and a recovery that loses writes."""
 
+import json
 import shutil
 import sys
 import tempfile
@@ -33,8 +34,9 @@ class TokensTest(unittest.TestCase):
             old.ringctl("backup", "create", "--all")
             last["used"] = max(take(old, "used") for _ in range(5))
         with Cluster(nodes=1, replicas=1, partitions=1, coordinator_options=options) as new:
-            (row,) = (line for line in new.ringctl("backup", "list").stdout.splitlines() if "all-tables" in line)
-            new.ringctl("backup", "restore", "--all", next(word for word in row.split() if word.startswith("arn:")))
+            backups = json.loads(new.ringctl("--output", "json", "backup", "list").stdout)
+            (arn,) = (backup["arn"] for backup in backups if backup["table"] == "all-tables")
+            new.ringctl("backup", "restore", "--all", arn)
             for name, token in last.items():
                 self.assertGreater(take(new, name), token, name)
 

@@ -81,7 +81,9 @@ class FakeNode : public Service {
 
     void OnMessage(std::string message) override {
       data::v1::RequestFrame frame;
-      CHECK(frame.ParseFromString(message));
+      // As at a real node, this is the answer to a probe.
+      if (!frame.ParseFromString(message))
+        return call_->Finish(absl::InvalidArgumentError("malformed frame"));
       ++cluster_.frames;
       cluster_.largest_frame =
           std::max(cluster_.largest_frame, static_cast<size_t>(frame.requests_size()));

@@ -73,12 +73,15 @@ TEST_F(WrongClocksTest, AMachineWithBothLeadersThatIsBehindWithdrawsNothing) {
 TEST_F(WrongClocksTest, ANodeThatIsAheadWithdrawsNothingAndStartsNoScanInTheFuture) {
   NativeClient client(world_);
   world_.Kill(1);
-  for (const HostId node : world_.Hosts(MachineKind::kNode)) {
-    world_.Kill(node);
-    world_.Start(node);
-  }
+  const HostId ahead = world_.LeaderOf(1);
+  world_.Kill(ahead);
+  Jump({ahead}, 600);
+  world_.Start(ahead);
   simulation_.RunFor(std::chrono::seconds(30));
-  Jump({world_.LeaderOf(1)}, 600);
+  const auto replica_at = [this](HostId host) { return world_.machine(host).runtime()->Find(1); };
+  replica_at(world_.LeaderOf(1))->Transfer(replica_at(ahead)->id(), [](const absl::Status&) {});
+  simulation_.RunFor(std::chrono::seconds(1));
+  ASSERT_EQ(world_.LeaderOf(1), ahead);
   ASSERT_EQ(client.Execute(PutJson("things", R"({"id":"a"})")).error(), data::v1::ERROR_NONE);
   world_.Start(1);
   simulation_.RunFor(std::chrono::seconds(100));
