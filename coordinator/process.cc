@@ -1,7 +1,10 @@
 #include "coordinator/process.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <set>
 #include <utility>
 
@@ -133,6 +136,17 @@ absl::Status FitToDirectory(const ProcessSettings& settings, FileSystem& files, 
   asked.erase(settings.Advertise());
   return CheckJoin(identity, joined, GreetAndWait(network, asked),
                    settings.joins_itself || options.number != 0);
+}
+
+// Containers mount different directories at one path, so the inode is part of the name.
+absl::StatusOr<std::string> DirectoryIdOf(const std::string& directory) {
+  RETURN_IF_ERROR(CreateDirectories(PosixFileSystem(), directory));
+  std::error_code error;
+  const std::string path = std::filesystem::canonical(directory, error);
+  struct stat found = {};
+  if (error || stat(path.c_str(), &found) != 0)
+    return absl::FailedPreconditionError(absl::StrCat(directory, " cannot be examined"));
+  return absl::StrCat(path, ", inode ", found.st_ino);
 }
 
 CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
@@ -346,6 +360,7 @@ absl::Status Process::Start() {
     parts.network = settings.in_process->Wrap(std::move(parts.network), settings.Advertise());
   CoordinatorOptions options = parts.access.AddTo(OptionsOf(settings));
   options.process = parts.standard->Probes();
+  ASSIGN_OR_RETURN(options.directory_id, DirectoryIdOf(settings.data));
   RETURN_IF_ERROR(
       FitToDirectory(settings, parts.encryption->file_system(), *parts.network, options));
   ASSIGN_OR_RETURN(parts.coordinator,
