@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/routing/coordinator_order.h"
 #include "client/routing/map_watcher.h"
 #include "common/base/check.h"
+#include "common/net/cluster_mark.h"
 #include "common/net/coordinator_calls.h"
 #include "common/net/credential_keys.h"
 #include "model/error_cause.h"
@@ -28,6 +30,13 @@ void Admin::CallUnary(absl::string_view address, absl::string_view method, std::
   options.timeout = timeout;
   options.connection = "map";
   options.metadata = {{std::string(kCallTimeoutKey), absl::StrCat(std::max<int64_t>(ms, 1))}};
+  // An address that a cluster advertises may lead to another cluster from here, as through a
+  // tunnel. A coordinator that is to be recovered does not know its cluster.
+  const uint64_t cluster = router_.map().formation();
+  if (cluster != 0 && std::ranges::count(router_.options().coordinators, address) == 0 &&
+      !absl::EndsWith(method, "/Recover")) {
+    options.metadata.emplace_back(kClusterMetadata, absl::StrCat(cluster));
+  }
   calls_.Call(address, method, std::move(request), options, std::move(done));
 }
 
