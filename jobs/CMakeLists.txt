@@ -5,12 +5,15 @@ file(GLOB sources CONFIGURE_DEPENDS formats/*.cc)
 ringleader_library(records SOURCES ${sources} DEPS ringleader::model ringleader::common absl::str_format ZLIB::ZLIB ${ZSTD_LIBRARY})
 target_compile_definitions(ringleader_records PRIVATE ZLIB_CONST)
 
+file(GLOB sources CONFIGURE_DEPENDS snapshot/*.cc)
+ringleader_library(snapshot_pages SOURCES ${sources} DEPS ringleader::records ringleader::routing)
+
 file(GLOB sources CONFIGURE_DEPENDS runner/*.cc)
 ringleader_library(job_runner PLAIN SOURCES ${sources} DEPS ringleader::cached_reads ringleader::metrics)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc steps/*.cc backup/*.cc transfer/*.cc calls/*.cc)
 ringleader_library(backup PLAIN SOURCES ${sources} DEPS ringleader::job_runner ringleader::object_store
-  ringleader::records ringleader::crypto ringleader::access absl::time)
+  ringleader::records ringleader::snapshot_pages ringleader::crypto ringleader::access absl::time)
 
 file(GLOB sources CONFIGURE_DEPENDS triggers/*.cc)
 ringleader_library(triggers PLAIN SOURCES ${sources} DEPS ringleader::job_runner ringleader::access ringleader::object_store

@@ -89,14 +89,22 @@ absl::Status AdoptJobs(const JobContext& context, bool has_location) {
   const auto is_restoring = [](const Table& table) {
     return !table.restore().empty() && !table.schema().has_replication();
   };
-  const auto has_job = [&](const Table& table) { return HasArchive(table) || is_restoring(table); };
+  // Snapshots need no location, so they may have enabled an archive before there is any upkeep.
+  const auto is_captured = [&context](const Table& table) {
+    return HasArchive(table) && nullptr == context.job_store.FindIf([&table](const v1::Job& job) {
+      return IsSnapshotOf(job.info(), table.name());
+    });
+  };
+  const auto has_job = [&](const Table& table) {
+    return is_captured(table) || is_restoring(table);
+  };
   if (!has_location && std::ranges::none_of(view.tables, has_job)) return absl::OkStatus();
   JobStoreChange change;
   std::map<uint64_t, v1::Job> histories;
   if (view.has_had_tables) RETURN_IF_ERROR(AdoptCaptures(context, histories, change));
   for (const Table& table : view.tables) {
     if (is_restoring(table)) RETURN_IF_ERROR(AdoptLoad(context, table, change));
-    if (table.state() != coordinator::v1::TABLE_STATE_ACTIVE || !HasArchive(table) ||
+    if (table.state() != coordinator::v1::TABLE_STATE_ACTIVE || !is_captured(table) ||
         table.backing_up() || histories.contains(table.id())) {
       continue;
     }

@@ -39,6 +39,9 @@ constexpr auto kMethods = std::to_array<BackupMethod>({
     {"DescribeJob", DescribeJob, LocationUse::kNone},
     {"CancelJob", CancelJobCall, LocationUse::kNone},
     {"ScheduleBackups", ScheduleBackups, LocationUse::kRequired},
+    {"BeginSnapshot", BeginSnapshot, LocationUse::kNone, "job-snapshots"},
+    {"ReadSnapshot", ReadSnapshot, LocationUse::kNone, "job-pages"},
+    {"EndSnapshot", EndSnapshot, LocationUse::kNone, "job-snapshots"},
 });
 
 coordinator::v1::Error WireErrorOf(absl::StatusCode code) {
@@ -213,6 +216,8 @@ async::Task<CallResult> BackupService::Execute(const BackupMethod& method, const
           "No backup location is configured. Start the coordinators with --backup-location");
     }
   }
+  // Without a location, only snapshots make the router watch the map.
+  if (method.own_thread != nullptr) term_.runtime.Map();
   const Duration deadline = term_.runtime.Now() + kCallDeadline;
   if (session_ == nullptr) co_await opened_.Wait(kOpenRetryPause);
   if (session_ == nullptr) {
@@ -235,8 +240,9 @@ async::Task<CallResult> BackupService::Execute(const BackupMethod& method, const
 async::Future<CallResult> BackupService::StartHandler(const BackupMethod& method,
                                                       std::weak_ptr<Request> request) {
   ++process_.waiting_calls;
+  const char* const shared = method.location == LocationUse::kNone ? "job-status" : "job-calls";
   return term_.runtime.RunBlocking(
-      method.location == LocationUse::kNone ? "job-status" : "job-calls",
+      method.own_thread != nullptr ? method.own_thread : shared,
       [&process = process_, &method, session = session_, waiting = std::move(request),
        random = term_.runtime.random().Next()]() -> CallResult {
         --process.waiting_calls;

@@ -10,6 +10,7 @@
 #include "jobs/backup/history_job.h"
 #include "jobs/backup/restorable_times.h"
 #include "jobs/backup/schedule_job.h"
+#include "jobs/backup/snapshot_job.h"
 #include "jobs/backup/upkeep_job.h"
 #include "jobs/transfer/cluster_restore_job.h"
 #include "jobs/transfer/load_job.h"
@@ -33,6 +34,8 @@ std::unique_ptr<Job> MakeJob(const JobContext& context, const StoredJob& stored)
       return std::make_unique<HistoryJob>(context, stored);
     case JobInfo::KIND_SCHEDULE:
       return std::make_unique<ScheduleJob>(context, stored);
+    case JobInfo::KIND_SNAPSHOT:
+      return std::make_unique<SnapshotJob>(context, stored);
     case JobInfo::KIND_UPKEEP:
       return std::make_unique<UpkeepJob>(context, stored);
     case JobInfo::KIND_CLUSTER_RESTORE:

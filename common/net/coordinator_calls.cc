@@ -54,7 +54,7 @@ constexpr auto kCalls = std::to_array<CoordinatorCall>({
     {"Cluster", "RestoreRedisDatabase", kMovesData, kClients, "ringleader:RestoreCluster"},
     {"Cluster", "ScheduleBackups", kMovesData, kGatewaysToo, "ringleader:ScheduleBackups"},
     {"Cluster", "AcceptBackupLocation", kChanges, kClients, "ringleader:AcceptBackupLocation"},
-    {"Cluster", "BeginSnapshot", kChanges, kGatewaysToo, "dynamodb:Scan"},
+    {"Cluster", "BeginSnapshot", kMovesData, kGatewaysToo, "dynamodb:Scan"},
     {"Cluster", "ReadSnapshot", kReadsSlowly, kGatewaysToo, "dynamodb:Scan"},
     {"Cluster", "EndSnapshot", kChanges, kGatewaysToo, "dynamodb:Scan"},
     {"Diagnosis", "Inspect", kReadsSlowly, kGatewaysToo, "ringleader:DescribeCluster"},

@@ -3,17 +3,27 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "common/base/status.h"
 #include "common/process/features.h"
+#include "jobs/snapshot/page_merger.h"
+#include "model/large_items.h"
 
 namespace ringleader::backup {
 namespace {
+
+bool IsReadBySnapshot(const JobContext& context, const coordinator::v1::Table& table) {
+  return nullptr != context.job_store.FindIf([&table](const v1::Job& job) {
+    return job.info().state() == JobInfo::STATE_RUNNING && IsSnapshotOf(job.info(), table.name());
+  });
+}
 
 // A restore undoes only the changes that a scan may have seen.
 void DropOldImages(const JobContext& context, const coordinator::v1::Table& table,
                    JobStoreChange& change) {
   if (table.state() != coordinator::v1::TABLE_STATE_ACTIVE || table.backing_up() ||
-      table.schema().archive().view() != coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES) {
+      table.schema().archive().view() != coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES ||
+      IsReadBySnapshot(context, table)) {
     return;
   }
   const JobPtr history = context.job_store.FindHistory(table.id());
@@ -35,10 +45,8 @@ bool HasArchive(const coordinator::v1::Table& table) {
 }
 
 bool IsHeld(const coordinator::v1::Table& table, bool pins) {
-  const coordinator::v1::StreamView view = table.schema().archive().view();
-  const bool has_both = view == coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES;
-  return pins ? table.backing_up() && (has_both || view == coordinator::v1::STREAM_VIEW_OLD_IMAGE)
-              : has_both;
+  return pins ? table.backing_up() && KeepsOldImages(table)
+              : table.schema().archive().view() == coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES;
 }
 
 absl::StatusOr<coordinator::v1::Table> HoldTable(const JobContext& context,
@@ -51,6 +59,30 @@ absl::StatusOr<coordinator::v1::Table> HoldTable(const JobContext& context,
   if (pins && !HasArchive(table) && HasFeature(view.cluster_version, feature::kLeanBackups))
     update.set_archive_view(coordinator::v1::STREAM_VIEW_OLD_IMAGE);
   return context.catalog.Update(table, std::move(update));
+}
+
+bool KeepsOldImages(const coordinator::v1::Table& table) {
+  const coordinator::v1::StreamView view = table.schema().archive().view();
+  return view == coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES ||
+         view == coordinator::v1::STREAM_VIEW_OLD_IMAGE;
+}
+
+absl::StatusOr<coordinator::v1::Table> KeepOldImages(const JobContext& context,
+                                                     coordinator::v1::Table table) {
+  if (KeepsOldImages(table)) return table;
+  coordinator::v1::UpdateTableRequest update;
+  update.set_archive(true);
+  if (!HasArchive(table)) update.set_archive_view(coordinator::v1::STREAM_VIEW_OLD_IMAGE);
+  return context.catalog.Update(table, std::move(update));
+}
+
+bool IsRedisDatabase(const std::string& table) {
+  return model::IsReservedTable(table) && absl::ascii_isdigit(table.back());
+}
+
+bool IsSnapshotOf(const JobInfo& job, const std::string& table) {
+  return job.kind() == JobInfo::KIND_SNAPSHOT &&
+         (job.table() == snapshot::kRedisSubject ? IsRedisDatabase(table) : job.table() == table);
 }
 
 void AddRelease(const JobContext& context, const coordinator::v1::Table& table,
@@ -68,7 +100,9 @@ void AddRelease(const JobContext& context, const coordinator::v1::Table& table,
   }
   coordinator::v1::UpdateTableRequest update;
   if (table.backing_up()) update.set_backing_up(false);
-  if (HasArchive(table) && !is_needed_by(JobInfo::KIND_HISTORY)) update.set_archive(false);
+  if (HasArchive(table) && !is_needed_by(JobInfo::KIND_HISTORY) &&
+      !IsReadBySnapshot(context, table))
+    update.set_archive(false);
   if (update.ByteSizeLong() == 0) return;
   update.set_name(table.name());
   update.set_id(table.id());

@@ -17,6 +17,15 @@ bool IsHeld(const coordinator::v1::Table& table, bool pins);
 // Makes IsHeld true and returns the new definition, which the partitions may not have yet.
 absl::StatusOr<coordinator::v1::Table> HoldTable(const JobContext& context,
                                                  coordinator::v1::Table table, bool pins);
+// Returns true if the table's archive has the old images, which a snapshot needs.
+bool KeepsOldImages(const coordinator::v1::Table& table);
+// Makes that true and returns the new definition, likewise. The table can still be deleted.
+absl::StatusOr<coordinator::v1::Table> KeepOldImages(const JobContext& context,
+                                                     coordinator::v1::Table table);
+// Returns false for other tables, such as those of scripts and messages.
+bool IsRedisDatabase(const std::string& table);
+// Returns true if the job is a snapshot whose subject includes the table.
+bool IsSnapshotOf(const JobInfo& job, const std::string& table);
 // Adds to `change` the update that gives up all that no running job but `job` needs of the table.
 void AddRelease(const JobContext& context, const coordinator::v1::Table& table,
                 const std::string& job, JobStoreChange& change);

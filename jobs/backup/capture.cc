@@ -145,6 +145,24 @@ absl::StatusOr<std::vector<v1::Manifest>> BeginCaptures(const JobContext& contex
   return manifests;
 }
 
+// A recovery may lose changes that the backup has, and reuse their positions. It shows as a jump of
+// the partition's epoch.
+absl::Status CheckNotRecovered(const ClusterView& view, Shards& shards) {
+  if (view.is_recovering) return BeingRecovered();
+  std::map<uint64_t, uint64_t> epochs;
+  for (const coordinator::v1::Partition& partition : view.partitions)
+    epochs[partition.id()] = partition.epoch();
+  for (const coordinator::v1::Split& split : view.splits) epochs[split.parent()] = split.epoch();
+  for (v1::Manifest::Shard& shard : shards) {
+    if (epochs[shard.id()] >= shard.epoch() + coordinator::kRecoveryMargin) {
+      return absl::DataLossError(
+          absl::StrCat("partition ", shard.id(), " was recovered and may have lost changes"));
+    }
+    shard.set_epoch(std::max(shard.epoch(), epochs[shard.id()]));
+  }
+  return absl::OkStatus();
+}
+
 Capture::Capture(const JobContext& context, v1::Manifest manifest, std::string stored_as)
     : context_(context),
       manifest_(std::move(manifest)),
@@ -246,29 +264,11 @@ absl::Status Capture::ScanStep() {
   return absl::OkStatus();
 }
 
-// A recovery may lose changes that the backup has, and reuse their positions. It shows as a jump of
-// the partition's epoch.
-absl::Status Capture::CheckNotRecovered(const ClusterView& view) {
-  if (view.is_recovering) return BeingRecovered();
-  std::map<uint64_t, uint64_t> epochs;
-  for (const coordinator::v1::Partition& partition : view.partitions)
-    epochs[partition.id()] = partition.epoch();
-  for (const coordinator::v1::Split& split : view.splits) epochs[split.parent()] = split.epoch();
-  for (v1::Manifest::Shard& shard : *manifest_.mutable_shards()) {
-    if (epochs[shard.id()] >= shard.epoch() + coordinator::kRecoveryMargin) {
-      return absl::DataLossError(
-          absl::StrCat("partition ", shard.id(), " was recovered and may have lost changes"));
-    }
-    shard.set_epoch(std::max(shard.epoch(), epochs[shard.id()]));
-  }
-  return absl::OkStatus();
-}
-
 absl::Status Capture::BeginPass() {
   Shards& shards = *manifest_.mutable_shards();
   const Instant began = context_.clock.Now();
   ASSIGN_OR_RETURN(const ClusterView before, context_.catalog.View({.partitions = true}));
-  RETURN_IF_ERROR(CheckNotRecovered(before));
+  RETURN_IF_ERROR(CheckNotRecovered(before, shards));
   ASSIGN_OR_RETURN(const ShardEnds first, archive_.ReadEnds(shards));
   Pass pass{.moment_us = std::max({MomentOf(first), backup().time_us(), backup().latest_us()})};
   ASSIGN_OR_RETURN(
@@ -361,7 +361,7 @@ void Capture::NoteExactness(const Pass& pass, int64_t latest_us) {
 absl::Status Capture::EndPass() {
   ASSIGN_OR_RETURN(const ClusterView view,
                    context_.catalog.View({.table = backup().table().name(), .partitions = true}));
-  RETURN_IF_ERROR(CheckNotRecovered(view));
+  RETURN_IF_ERROR(CheckNotRecovered(view, *manifest_.mutable_shards()));
   const Table* const table = !view.tables.empty() && view.tables[0].id() == backup().table().id() &&
                                      view.tables[0].state() == coordinator::v1::TABLE_STATE_ACTIVE
                                  ? &view.tables[0]

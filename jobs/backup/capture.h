@@ -27,6 +27,10 @@ inline constexpr int64_t kOpenSpanEnd = INT64_MAX;
 absl::StatusOr<std::vector<v1::Manifest>> BeginCaptures(
     const JobContext& context, const std::vector<coordinator::v1::Table>& tables);
 
+// Returns DATA_LOSS if the partition of a shard was recovered since its epoch was noted, and
+// otherwise notes the current one. The view must have the partitions.
+absl::Status CheckNotRecovered(const ClusterView& view, Shards& shards);
+
 class Capture {
  public:
   // `stored_as` names the committed manifest, which is `manifest`.
@@ -65,7 +69,6 @@ class Capture {
   absl::Status CopyChanges();
   absl::Status ObserveClocks(ClockSetback& setback, const Instant& suspected);
   absl::Status EndPass();
-  absl::Status CheckNotRecovered(const ClusterView& view);
   void NoteExactness(const Pass& pass, int64_t latest_us);
 
   const JobContext& context_;

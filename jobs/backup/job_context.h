@@ -29,6 +29,9 @@ struct JobLimits {
   uint32_t page_items = 256;
   // A scan has one segment for each node that leads a partition, up to this number.
   size_t scan_segments_max = 8;
+  // A snapshot ends when its reader has not called for this long.
+  Duration snapshot_lease = std::chrono::seconds(30);
+  uint32_t snapshot_page_items = 0;  // 0: a full page, as in a client's scan
   // A trigger that reads more is divided among the coordinators.
   double busy_records_per_s = 1000;
 };

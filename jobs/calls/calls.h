@@ -31,6 +31,7 @@ struct BackupMethod {
   absl::string_view name;
   CallResult (*handler)(const BackupCall&);
   LocationUse location;
+  const char* own_thread = nullptr;  // for a call that waits for nodes, and must not delay others
 };
 
 // backup_calls.cc
@@ -52,6 +53,10 @@ CallResult RestoreRedisDatabase(const BackupCall& call);
 CallResult StartTransfer(const BackupCall& call);
 CallResult DescribeTransferCall(const BackupCall& call);
 CallResult ListTransfersCall(const BackupCall& call);
+// snapshot_calls.cc
+CallResult BeginSnapshot(const BackupCall& call);
+CallResult ReadSnapshot(const BackupCall& call);
+CallResult EndSnapshot(const BackupCall& call);
 // job_calls.cc
 CallResult ListJobs(const BackupCall& call);
 CallResult DescribeJob(const BackupCall& call);

@@ -61,6 +61,11 @@ CallResult CancelJobCall(const BackupCall& call) {
   RETURN_IF_ERROR(CancelJob(call.context.job_store, info.id()));
   // The clean-up goes on by itself, and the state shows it.
   AwaitJob(call.context, info.id(), [](const v1::Job&) { return false; }).IgnoreError();
+  if (info.kind() == JobInfo::KIND_SNAPSHOT && call.context.job_store.Find(info.id()) == nullptr) {
+    v1::Job forgotten = stored->job;
+    forgotten.mutable_info()->set_state(JobInfo::STATE_CANCELED);
+    return ResponseWith(call.context, forgotten);
+  }
   ASSIGN_OR_RETURN(const JobPtr after, RequestedJob(call));
   if (!after->job.canceled())
     return absl::FailedPreconditionError(absl::StrCat("Job ", info.id(), " has ended already"));

@@ -21,7 +21,11 @@ std::string StoredError(absl::string_view error) {
 absl::Status Job::Store(v1::Job next, JobStoreChange with) {
   CHECK(!HasEnded(info())) << "job " << info().id() << " changes after its end";
   CHECK_EQ(next.info().id(), info().id());
-  with.jobs.push_back({next, stored_.revision});
+  if (HasEnded(next.info()) && IsForgottenAtEnd()) {
+    with.removed_jobs.push_back(std::make_shared<StoredJob>(stored_));
+  } else {
+    with.jobs.push_back({next, stored_.revision});
+  }
   ASSIGN_OR_RETURN(const ChangeResult result, job_store_.Commit(std::move(with)));
   stored_ = {std::move(next), result.revision};
   return absl::OkStatus();

@@ -41,6 +41,8 @@ class Job {
   // Removes the partial results of a job that has failed or was canceled. Adds to `last` the
   // changes that are committed with the job's end.
   virtual absl::Status CleanUp(JobStoreChange& last) = 0;
+  // Returns true if the job's end removes its record, because nobody will ask for its outcome.
+  virtual bool IsForgottenAtEnd() const { return false; }
 
   // Replaces the record with `next`, together with the changes in `with`.
   absl::Status Commit(v1::Job next, JobStoreChange with = {});

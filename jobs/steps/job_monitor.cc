@@ -32,6 +32,8 @@ std::string JobName(const JobInfo& info) {
       return "the import of " + table;
     case JobInfo::KIND_EXPORT:
       return "the export of " + table;
+    case JobInfo::KIND_SNAPSHOT:
+      return "the snapshot of " + table;
     case JobInfo::KIND_SCHEDULE:
       return "the backup schedule " + info.schedule().name();
     case JobInfo::KIND_UPKEEP:
@@ -43,7 +45,7 @@ std::string JobName(const JobInfo& info) {
 
 JobMonitor::Activity& JobMonitor::ActivityOf(const std::string& id) {
   const auto [found, is_new] = activities_.try_emplace(id);
-  if (is_new) found->second.seen = clock_.Now();
+  if (is_new) found->second.called = found->second.seen = clock_.Now();
   return found->second;
 }
 
@@ -153,6 +155,17 @@ bool JobMonitor::IsServed(const std::string& id, uint64_t ticket) {
   MutexLock lock(mutex_);
   const auto found = activities_.find(id);
   return found != activities_.end() && found->second.served >= ticket;
+}
+
+void JobMonitor::NoteCall(const std::string& id) {
+  MutexLock lock(mutex_);
+  ActivityOf(id).called = clock_.Now();
+}
+
+Duration JobMonitor::SinceCall(const std::string& id) {
+  MutexLock lock(mutex_);
+  const Instant called = ActivityOf(id).called;
+  return WaiterElapsed(called, clock_.Now());
 }
 
 }  // namespace ringleader::backup

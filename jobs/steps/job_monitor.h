@@ -1,6 +1,7 @@
 // JobMonitor follows the progress of the jobs of one term and derives their alarms. A job that
 // should have advanced and has not has an alarm, whatever the cause, so that a thread that hangs
-// cannot hide one. It also passes requests to catch up from callers to histories.
+// cannot hide one. It also passes requests to catch up from callers to histories, and notes
+// the calls that keep a snapshot alive.
 //
 // Thread-safe. No method blocks.
 #ifndef RINGLEADER_JOBS_STEPS_JOB_MONITOR_H_
@@ -41,10 +42,15 @@ class JobMonitor {
   void PassCommitted(const std::string& id, uint64_t ticket);
   bool IsServed(const std::string& id, uint64_t ticket);
 
+  void NoteCall(const std::string& id);
+  // Returns the time since the job's last call, or since this term has met the job.
+  Duration SinceCall(const std::string& id);
+
  private:
   struct Activity {
     std::optional<Instant> advanced;  // in this term
     Instant seen;                     // when the monitor first met the job
+    Instant called;
     int64_t advanced_us = 0;
     Duration pause{0};
     std::optional<double> progress;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/routing/paged_scan.h"
 #include "common/base/status.h"
@@ -14,10 +13,6 @@ namespace ringleader::backup {
 
 std::string RedisTableName(uint32_t database) {
   return absl::StrCat(model::kReservedTablePrefix, "redis:", database);
-}
-
-bool IsRedisDatabase(const std::string& table) {
-  return model::IsReservedTable(table) && absl::ascii_isdigit(table.back());
 }
 
 absl::Status CheckEmpty(const JobContext& context, const coordinator::v1::Table& table) {

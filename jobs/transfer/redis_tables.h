@@ -5,15 +5,13 @@
 
 #include <string>
 
-#include "jobs/backup/job_context.h"
+#include "jobs/backup/archives.h"
 
 namespace ringleader::backup {
 
 inline constexpr uint32_t kRedisDatabases = 16;
 
 std::string RedisTableName(uint32_t database);
-// Returns false for other tables, such as those of scripts and messages.
-bool IsRedisDatabase(const std::string& table);
 // Returns FAILED_PRECONDITION if the table has an item.
 absl::Status CheckEmpty(const JobContext& context, const coordinator::v1::Table& table);
 // Returns FAILED_PRECONDITION if the view has a table of this name that a restore cannot fill.

@@ -40,7 +40,7 @@ SUB_FOLDERS = {
     "dynamodb": ["request", "tables"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "access": ["policy", "identity", "audit", ".", "oidc", "iam"],
-    "jobs": ["formats", "runner", "triggers", "regions", "steps", "backup", "transfer", "calls", "."],
+    "jobs": ["formats", "snapshot", "runner", "triggers", "regions", "steps", "backup", "transfer", "calls", "."],
     "client": ["include", "protocol", "routing", "cache", "board", ".", "table", "key_value"],
     "gateway": ["workers", "grpc", "data", "dynamodb", "redis", "console", "."],
     "gateway/dynamodb": ["operations", "lambda"],
@@ -95,6 +95,7 @@ OWN_WRITERS = {
     "node/storage/store.cc": "probes for space",
     "node/storage/store_capture.cc": "fills a new directory",
     "node/partition/state/range_hasher.cc": "keeps a cursor whose loss only repeats work",
+    "jobs/formats/scratch_file.cc": "has no name, and ends with its process",
     "standalone/temporary_directory.cc": "names a lock",
     "gateway/redis/scripts/script_pool.cc": "opens /dev/null",
 }

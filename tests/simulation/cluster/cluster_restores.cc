@@ -63,6 +63,8 @@ backup::JobLimits DrawJobLimits(Random& random) {
   limits.file_bytes = static_cast<size_t>(DrawScale(random, 50, 5000));
   limits.page_items = static_cast<uint32_t>(random.Between(1, 20));
   if (limits.page_items % 2 == 0) limits.busy_records_per_s = 1;
+  limits.snapshot_page_items = limits.page_items;
+  limits.snapshot_lease = limits.verify_period;
   return limits;
 }
 
@@ -83,6 +85,7 @@ void Restores::Start(bool may_jump_all_clocks) {
   ledger_.Start();
   faults_.Start(may_jump_all_clocks);
   executor_->Post([this] { Operate(); });
+  exports_.emplace(world_, ledger_, *executor_, *calls_, random_->Fork());
 }
 
 // The world's network ends before this object does.
@@ -245,6 +248,52 @@ absl::Status Restores::StartLastRestores() {
   return absl::OkStatus();
 }
 
+std::string Restores::Mismatch(const Point& point, const Bank::Items& items,
+                               bool one_clock_jumped) const {
+  std::string wrong;
+  if (point.table == Bank::kTable) {
+    int64_t sum = 0;
+    for (const auto& [key, item] : items) sum += NumberIn(item, "balance");
+    if (sum != 0) wrong = absl::StrCat("has the sum ", sum);
+    if (point.time_us != 0 && items != ItemsAt(bank_.history(), point.time_us))
+      wrong = "differs from the history";
+  } else if (!point.is_time_of_day) {
+    wrong = ledger_.Compare(items, point.through_us, point.before_us);
+  } else if (!one_clock_jumped && !faults_.has_jumped_one()) {
+    // An entry's time is a microsecond above that of the one before it, or of a barrier.
+    const int64_t slack_us = faults_.has_jumped_all() ? kSlackAfterJumpMicros : 1000;
+    wrong = ledger_.Compare(items, point.through_us - slack_us, point.before_us + slack_us);
+  }
+  return wrong;
+}
+
+// All jobs have ended, so only a history may still need an archive.
+absl::Status Restores::CompareExports() {
+  for (const Exports::Export& each : std::exchange(exports_->finished(), {})) {
+    const Point point{each.table, "", each.time_us, each.asked_us, each.begun_us};
+    const std::string wrong = Mismatch(point, each.items, /*one_clock_jumped=*/false);
+    if (!wrong.empty())
+      Wrong(absl::StrCat("an export of ", each.table, " at ", each.time_us, " ", wrong));
+    ++counts_["jobs: export compared"];
+  }
+  ASSIGN_OR_RETURN(const Response all, Ask("ListJobs", {}));
+  for (const char* const table : {Bank::kTable, Ledger::kTable}) {
+    coordinator::v1::TableRequest request;
+    request.set_name(table);
+    ASSIGN_OR_RETURN(const auto described,
+                     world_.administration().Administer<coordinator::v1::TableResponse>(
+                         "DescribeTable", request));
+    const auto records = [table](const JobInfo& job) {
+      return job.table() == table && !backup::HasEnded(job);
+    };
+    if (described.table().schema().archive().view() != coordinator::v1::STREAM_VIEW_NONE &&
+        std::ranges::none_of(all.jobs(), records)) {
+      return absl::UnavailableError(absl::StrCat("no job needs the archive of ", table));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Restores::CompareRestores(bool one_clock_jumped) {
   for (; !restores_.empty(); restores_.pop_back()) {
     const auto& [point, job, target, may_be_canceled] = restores_.back();
@@ -257,20 +306,7 @@ absl::Status Restores::CompareRestores(bool one_clock_jumped) {
       break;
     }
     ASSIGN_OR_RETURN(const Bank::Items items, bank_.ScanAll(target, ""));
-    std::string wrong;
-    if (point.table == Bank::kTable) {
-      int64_t sum = 0;
-      for (const auto& [key, item] : items) sum += NumberIn(item, "balance");
-      if (sum != 0) wrong = absl::StrCat("has the sum ", sum);
-      if (point.time_us != 0 && items != ItemsAt(bank_.history(), point.time_us))
-        wrong = "differs from the history";
-    } else if (!point.is_time_of_day) {
-      wrong = ledger_.Compare(items, point.through_us, point.before_us);
-    } else if (!one_clock_jumped && !faults_.has_jumped_one()) {
-      // An entry's time is a microsecond above that of the one before it, or of a barrier.
-      const int64_t slack_us = faults_.has_jumped_all() ? kSlackAfterJumpMicros : 1000;
-      wrong = ledger_.Compare(items, point.through_us - slack_us, point.before_us + slack_us);
-    }
+    const std::string wrong = Mismatch(point, items, one_clock_jumped);
     if (!wrong.empty())
       Wrong(absl::StrCat(target, ", of ", point.table, " at ", point.time_us, ", ", wrong));
     ++counts_["jobs: restore compared"];
@@ -349,6 +385,7 @@ bool Restores::Check(bool one_clock_jumped, std::string* why_not) {
   if (status.ok()) status = StartLastRestores();
   if (status.ok()) status = AwaitJobs();
   if (status.ok()) status = CompareRestores(one_clock_jumped);
+  if (status.ok()) status = CompareExports();
   if (status.ok()) status = CheckAlarm();
   *why_not = status.ToString();
   return status.ok();

@@ -5,6 +5,7 @@
 //   - every time that was reported as restorable restores exactly,
 //   - a backup and a restore of `latest` hold every write that was acknowledged before the call,
 //   - a restore to a time of day is exact or is refused,
+//   - an export (cluster_exports.h) is exact too, and leaves no job and no archive behind,
 //   - a location that stalls, is swapped or loses a file raises an alarm.
 #ifndef RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_RESTORES_H_
 #define RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_RESTORES_H_
@@ -17,6 +18,7 @@
 #include <vector>
 
 #include "common/net/unary_client.h"
+#include "tests/simulation/cluster/cluster_exports.h"
 #include "tests/simulation/cluster/cluster_job_faults.h"
 #include "tests/simulation/cluster/cluster_ledger.h"
 
@@ -70,6 +72,9 @@ class Restores {
 
   absl::Status AwaitJobs();
   absl::Status StartLastRestores();
+  // Returns a complaint unless the items are those of the point.
+  std::string Mismatch(const Point& point, const Bank::Items& items, bool one_clock_jumped) const;
+  absl::Status CompareExports();
   absl::Status CompareRestores(bool one_clock_jumped);
   absl::Status CheckAlarm();
   absl::Status LoseFile();
@@ -84,6 +89,7 @@ class Restores {
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<Network> network_;
   std::unique_ptr<UnaryClient> calls_;
+  std::optional<Exports> exports_;
   bool is_started_ = false;
   bool is_stopped_ = false;
   int64_t began_us_ = 0;

@@ -79,6 +79,7 @@ MUTANTS = [
     Mutant("alarms-only-from-errors", "jobs: a job that hangs raises no alarm", CLUSTER),
     Mutant("backups-unverified", "jobs: nothing looks for missing files", CLUSTER),
     Mutant("damage-not-shown", "jobs: a backup that has lost a file is reported as restorable", CLUSTER),
+    Mutant("export-keeps-changes", "jobs: an export does not undo the changes after its moment", CLUSTER),
     Mutant("late-time-is-fresh", "time: a delayed time message dates changes", CLUSTER),
     Mutant("latest-is-stored", "jobs: a restore of `latest` does not wait for the newest changes", CLUSTER, True),
     Mutant("loads-unfenced", "jobs: a partition takes the writes of an earlier loader", DEPOSED, True),

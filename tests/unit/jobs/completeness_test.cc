@@ -106,6 +106,7 @@ TEST(PermissionsTest, EachCallHasARowAndEachThatDeletesOrCopiesDataIsJudgedByIts
       {"StartTransfer",
        {"transfer { table { name: 't' } bucket: 'b' }",
         {"Scan table/t", "PutObject b/AWSDynamoDB/"}}},
+      {"BeginSnapshot", {"table: 'things'", {"Scan table/things"}}},
       {"CancelJob", {"", {"CancelJob *"}}},
       {"BackUpCluster", {"", {"BackUpCluster *"}}},
       {"RestoreCluster", {"", {"RestoreCluster *"}}},
