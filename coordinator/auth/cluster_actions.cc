@@ -4,6 +4,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "access/identity/catalog.h"
+#include "access/item_keys.h"
+#include "common/base/status.h"
 #include "common/net/coordinator_calls.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/region_methods.h"
@@ -11,6 +13,7 @@
 #include "google/protobuf/text_format.h"
 #include "jobs/triggers/call_rights.h"
 #include "model/backup_arn.h"
+#include "model/table_schema.h"
 #include "ringleader/cache/v1/holders.pb.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
@@ -152,6 +155,21 @@ ClusterActions BackupActions(const CoordinatorCall& call, const v1::BackupReques
   return needed;
 }
 
+// A snapshot shows what a scan of the whole table does, and is judged as one. Reserved tables have
+// no valid name, so only the Redis port reads theirs.
+absl::StatusOr<ClusterActions> SnapshotActions(const CoordinatorCall& call,
+                                               const v1::BackupRequest& request) {
+  RETURN_IF_ERROR(model::ValidateName(request.table(), "TableName"));
+  ClusterActions needed{{std::string(call.action)}, access::TableResource(request.table())};
+  data::v1::Request scan;
+  scan.mutable_scan();
+  access::AddOptionKeys(scan, needed.context);
+  RETURN_IF_ERROR(access::AddItemKeys(scan, nullptr, needed.context));
+  needed.context.Add(policy::Key::kReturnConsumedCapacity, "NONE");
+  needed.is_routine = call.name != "BeginSnapshot";
+  return needed;
+}
+
 ClusterActions TriggerActions(absl::string_view method, const v1::TriggerRequest& request) {
   const access::AuditEvent needed = triggers::DescribeCall(method, request);
   return {{needed.action}, needed.resource, needed.parameters};
@@ -253,6 +271,10 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
   if (method == "SetReplicas") return Administration<v1::SetReplicasRequest>(method, request);
   if (method == "AddCoordinator" || method == "RemoveCoordinator") {
     return Administration<v1::CoordinatorRequest>(method, request);
+  }
+  if (absl::EndsWith(method, "Snapshot")) {
+    return ParseAndDescribe<v1::BackupRequest>(
+        request, [call](const v1::BackupRequest& asked) { return SnapshotActions(*call, asked); });
   }
   if (IsBackupMethod(method)) {
     return ParseAndDescribe<v1::BackupRequest>(request, [&](const v1::BackupRequest& backup) {

@@ -65,6 +65,9 @@ RPCS: dict[str, tuple[str, str] | None] = {
             "RestoreRedisDatabase",
             "ScheduleBackups",
             "AcceptBackupLocation",
+            "BeginSnapshot",
+            "ReadSnapshot",
+            "EndSnapshot",
         )
     },
     # An empty message is a valid request of any type.
