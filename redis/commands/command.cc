@@ -112,6 +112,7 @@ std::vector<Command> GeneralCommands() {
           {"info", -1, kServer, nullptr, kNoKeys},
           {"config", -2, kServer, nullptr, kNoKeys},
           {"command", -1, kServer, nullptr, kNoKeys},
+          {"ringleader.snapshot", 3, kServer, nullptr, kNoKeys},
           {"cluster", -2, kServer, nullptr, kNoKeys}};
 }
 

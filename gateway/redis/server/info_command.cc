@@ -18,6 +18,7 @@
 #include "gateway/redis/messaging/waiters.h"
 #include "gateway/redis/scripts/script_name.h"
 #include "gateway/redis/server/server_commands.h"
+#include "gateway/workers/worker.h"
 
 namespace ringleader::redis {
 namespace {
@@ -75,7 +76,8 @@ std::string ServerSection(const ServerCall& call) {
       InfoLine("arch_bits", 8 * sizeof(size_t)), InfoLine("run_id", RunIdOf(server)),
       InfoLine("server_time_usec", server.engine.clock.WallMicros()),
       InfoLine("uptime_in_seconds", uptime_s), InfoLine("uptime_in_days", uptime_s / 86400),
-      InfoLine("config_file", ""));
+      InfoLine("config_file", ""),
+      InfoLine("ringleader_cluster_id", server.engine.databases.worker().formation()));
 }
 
 std::string ClientsSection(const Server& server) {

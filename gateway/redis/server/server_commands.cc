@@ -22,12 +22,23 @@ absl::Status RunSteppedDelete(const ServerCallPtr& call) {
 
 void RunServerCommand(const Command& command, const ServerCallPtr& call) {
   const std::map<absl::string_view, absl::Status (*)(const ServerCallPtr&)> commands = {
-      {"info", RunInfo},           {"config", RunConfig},     {"command", RunCommandQuery},
-      {"cluster", RunCluster},     {"scan", RunListKeys},     {"slowlog", RunSlowLog},
-      {"client", RunClientList},   {"keys", RunListKeys},     {"randomkey", RunRandomKey},
-      {"flushdb", RunFlush},       {"flushall", RunFlush},    {"dbsize", RunDatabaseSize},
-      {"script", RunScript},       {"function", RunFunction}, {"del", RunSteppedDelete},
-      {"unlink", RunSteppedDelete}};
+      {"info", RunInfo},
+      {"config", RunConfig},
+      {"command", RunCommandQuery},
+      {"cluster", RunCluster},
+      {"scan", RunListKeys},
+      {"slowlog", RunSlowLog},
+      {"client", RunClientList},
+      {"keys", RunListKeys},
+      {"randomkey", RunRandomKey},
+      {"flushdb", RunFlush},
+      {"flushall", RunFlush},
+      {"dbsize", RunDatabaseSize},
+      {"script", RunScript},
+      {"function", RunFunction},
+      {"del", RunSteppedDelete},
+      {"unlink", RunSteppedDelete},
+      {"ringleader.snapshot", RunSnapshot}};
   if (const absl::Status status = commands.at(command.name)(call); !status.ok())
     call->Finish(status);
 }

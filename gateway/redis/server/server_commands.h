@@ -50,6 +50,7 @@ absl::Status RunConfig(const ServerCallPtr& call);
 absl::Status RunClientList(const ServerCallPtr& call);
 absl::Status RunRandomKey(const ServerCallPtr& call);
 absl::Status RunDatabaseSize(const ServerCallPtr& call);
+absl::Status RunSnapshot(const ServerCallPtr& call);
 absl::Status RunFlush(const ServerCallPtr& call);
 absl::Status RunScript(const ServerCallPtr& call);
 absl::Status RunFunction(const ServerCallPtr& call);

@@ -40,6 +40,7 @@ class Databases {
   void Start() { Poll(); }
 
   SharedState& shared() { return shared_; }
+  gateway::Worker& worker() { return worker_; }
   const std::string& TableName(int database) const { return states_[database].name; }
   // Calls `done`, possibly at once, when the tables exist whose bits are set in `databases`.
   void WhenReady(uint32_t databases, Done done);

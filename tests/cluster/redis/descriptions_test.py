@@ -79,7 +79,7 @@ class DescriptionsTest(RedisTest):
         for wire, found in ((self.wire(), ours), (self.reference, theirs)):
             for command in wire.pipeline([["HELLO", 3], ["COMMAND"]])[1][1]:
                 found |= described(command)
-        self.assertEqual(ours.keys() - theirs.keys(), {b"hsetex", b"hgetex", b"hgetdel"})
+        self.assertEqual(ours.keys() - theirs.keys(), {b"hsetex", b"hgetex", b"hgetdel", b"ringleader.snapshot"})
         self.maxDiff = None
         self.assertEqual([(name, mine, other) for name in ours.keys() & theirs.keys()
                           for mine, other in zip(ours[name], theirs[name]) if mine != other], [])
