@@ -4,14 +4,33 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/mutex.h"
 #include "ctl/transfer/write_window.h"
+#include "model/codec/key_codec.h"
 
 namespace ringleader::ctl {
 namespace {
 
+constexpr size_t kWaitingRecordBytesMax = 16 << 20;
+
+// Returns an empty string for an item without a valid key, which the table refuses.
+std::string OrderingKeyOf(const model::Item& item, const model::KeySchema& schema) {
+  std::string key;
+  for (const model::KeyAttribute* part :
+       {&schema.partition, schema.sort ? &*schema.sort : nullptr}) {
+    if (part == nullptr) continue;
+    const model::AttributeValue* const value = item.Find(part->name);
+    if (value == nullptr || value->type() != part->type) return "";
+    model::AppendKeyComponent(*value, &key);
+  }
+  return key;
+}
+
 // The writes in progress. The reader's thread calls the public methods.
+//
+// Invariant: a key is in `waiting_` from the first attempt of a write until the end of its last.
 class Writes {
  public:
   Writes(const ImportOptions& options, const ImportCounts& counts)
@@ -21,11 +40,21 @@ class Writes {
 
   void Add(records::Record record) {
     RepeatFailed();
-    if (record.item.ok())
-      return Send(std::make_shared<records::Record>(std::move(record)), /*is_repetition=*/false);
     MutexLock lock(mutex_);
-    ++counts_.broken;
-    Report(record, record.item.status().message());
+    if (!record.item.ok()) {
+      ++counts_.broken;
+      return Report(record, record.item.status().message());
+    }
+    const auto write = std::make_shared<Write>();
+    write->key = OrderingKeyOf(*record.item, options_.schema.key);
+    ++(record.deletes ? write->deletes : write->puts);
+    write->record = std::move(record);
+    const bool is_first = write->key.empty() || waiting_.try_emplace(write->key).second;
+    if (!is_first) Queue(write);
+    const bool is_full = waiting_bytes_ > kWaitingRecordBytesMax;
+    lock.Unlock();
+    if (is_first) Send(write);
+    if (is_full) Finish();
   }
   void Finish() {
     do {
@@ -38,51 +67,94 @@ class Writes {
   }
 
  private:
-  using RecordPointer = std::shared_ptr<const records::Record>;
   struct Write {
-    RecordPointer record;
-    bool may_repeat = false;
-    uint64_t successes_before = 0;
+    records::Record record;
+    std::string key;
+    // The numbers of records that it stands for.
+    uint64_t puts = 0;
+    uint64_t deletes = 0;
+    bool is_repetition = false;
   };
+  using WritePointer = std::shared_ptr<Write>;
 
+  void Queue(const WritePointer& write) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    waiting_bytes_ += model::ItemBytes(*write->record.item);
+    const WritePointer replaced = std::exchange(waiting_.at(write->key), write);
+    if (replaced == nullptr) return;
+    waiting_bytes_ -= model::ItemBytes(*replaced->record.item);
+    write->puts += replaced->puts;
+    write->deletes += replaced->deletes;
+  }
   // Returns false if there was no such write.
   bool RepeatFailed() {
     MutexLock lock(mutex_);
-    const std::vector<RecordPointer> failed = std::exchange(failed_, {});
+    const std::vector<WritePointer> failed = std::exchange(failed_, {});
     lock.Unlock();
-    for (const RecordPointer& record : failed) Send(record, /*is_repetition=*/true);
+    for (const WritePointer& write : failed) Send(write);
     return !failed.empty();
   }
-  void Send(const RecordPointer& record, bool is_repetition) {
-    const WriteWindow::Ticket ticket = window_.Enter(*record->item);
-    const ImportCounts before = counts();
-    Write write{record, !is_repetition && ticket.was_widened, before.written + before.deleted};
-    options_.write(
-        *record->item, record->deletes,
-        [this, ticket, sent = std::move(write)](const absl::StatusOr<WriteResult>& result) {
-          End(sent, result.status());
-          window_.Leave(ticket, result.status());
-        });
-  }
-  void End(const Write& write, const absl::Status& status) {
+  // A write whose outcome is unknown may still arrive. A partition refuses it once a later write
+  // has reported it as given up, which that does only if no earlier one is outstanding.
+  void Send(const WritePointer& write) {
     MutexLock lock(mutex_);
-    if (status.ok()) {
-      ++(write.record->deletes ? counts_.deleted : counts_.written);
-    } else if (ShouldRepeat(write, status)) {
-      failed_.push_back(write.record);
-    } else {
-      ++counts_.failed;
-      if (MayBeOverload(status) || KindOf(status) == ErrorKind::kUnavailable) {
-        ++counts_.failed_transiently;
-        counts_.transient_kind = KindOf(status);
-      }
-      Report(*write.record, absl::StrCat(KindName(KindOf(status)), ": ", status.message()));
+    const bool drains = has_unknown_outcome_;
+    lock.Unlock();
+    if (drains) {
+      window_.AwaitEmpty();
+      const MutexLock again(mutex_);
+      has_unknown_outcome_ = false;
     }
+    Attempt(write, window_.Enter(*write->record.item));
   }
-  bool ShouldRepeat(const Write& write, const absl::Status& status) const
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    const bool has_progressed = counts_.written + counts_.deleted > write.successes_before;
-    return MayBeOverload(status) && (write.may_repeat || has_progressed);
+  // The next record of the key takes over the place in the window, because the reader's thread may
+  // be waiting for a pipe.
+  void Attempt(const WritePointer& write, WriteWindow::Ticket ticket) {
+    const ImportCounts before = counts();
+    ticket.began = SystemClock().Now();
+    options_.write(*write->record.item, write->record.deletes,
+                   [this, write, ticket, successes = before.written + before.deleted](
+                       const absl::StatusOr<WriteResult>& result) {
+                     const WritePointer next = End(write, ticket, successes, result.status());
+                     next != nullptr ? Attempt(next, ticket)
+                                     : window_.Leave(ticket, result.status());
+                   });
+  }
+  // Returns the next record of the key, if that may be sent at once.
+  WritePointer End(const WritePointer& write, const WriteWindow::Ticket& ticket,
+                   uint64_t successes_before, const absl::Status& status) {
+    MutexLock lock(mutex_);
+    has_unknown_outcome_ |= KindOf(status) == ErrorKind::kUnknownOutcome;
+    const bool may_repeat = (!write->is_repetition && ticket.was_widened) ||
+                            counts_.written + counts_.deleted > successes_before;
+    if (MayBeOverload(status) && may_repeat) {
+      write->is_repetition = true;
+      failed_.push_back(write);
+      return nullptr;
+    }
+    Count(*write, status);
+    if (write->key.empty()) return nullptr;
+    WritePointer next = std::move(waiting_.at(write->key));
+    if (next == nullptr) {
+      waiting_.erase(write->key);
+      return nullptr;
+    }
+    waiting_bytes_ -= model::ItemBytes(*next->record.item);
+    if (!has_unknown_outcome_) return next;
+    failed_.push_back(std::move(next));
+    return nullptr;
+  }
+  void Count(const Write& write, const absl::Status& status) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (status.ok()) {
+      counts_.written += write.puts;
+      counts_.deleted += write.deletes;
+      return;
+    }
+    counts_.failed += write.puts + write.deletes;
+    if (MayBeOverload(status) || KindOf(status) == ErrorKind::kUnavailable) {
+      counts_.failed_transiently += write.puts + write.deletes;
+      counts_.transient_kind = KindOf(status);
+    }
+    Report(write.record, absl::StrCat(KindName(KindOf(status)), ": ", status.message()));
   }
   void Report(const records::Record& record, absl::string_view message)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
@@ -92,7 +164,11 @@ class Writes {
   const ImportOptions& options_;
   WriteWindow window_;
   Mutex mutex_;
-  std::vector<RecordPointer> failed_ ABSL_GUARDED_BY(mutex_);
+  std::vector<WritePointer> failed_ ABSL_GUARDED_BY(mutex_);  // for the reader's thread to send
+  // By key: the record that follows the one that is being written, or null.
+  absl::flat_hash_map<std::string, WritePointer> waiting_ ABSL_GUARDED_BY(mutex_);
+  size_t waiting_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool has_unknown_outcome_ ABSL_GUARDED_BY(mutex_) = false;
   ImportCounts counts_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -1,7 +1,8 @@
 // Writes the records of one file with bounded parallelism.
 //
-// A broken record or a failed write is reported as file:line and does not stop the others. Records
-// are written in any order, so of two with the same key either may win.
+// A broken record or a failed write is reported as file:line and does not stop the others. Only one
+// record of a key is written at a time, so the last one wins. Of those that wait meanwhile only the
+// newest is written, and the others count as it does.
 //
 // A write that fails for overload is repeated once if it was in a widened WriteWindow, and again
 // whenever other writes have succeeded meanwhile.

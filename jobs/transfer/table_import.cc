@@ -1,6 +1,7 @@
 #include "jobs/transfer/table_import.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -8,6 +9,7 @@
 #include "client/protocol/table_description.h"
 #include "common/base/status.h"
 #include "jobs/transfer/transfers.h"
+#include "model/codec/key_codec.h"
 #include "model/item_codec.h"
 
 namespace ringleader::backup {
@@ -83,9 +85,12 @@ absl::Status TableImport::OpenObject() {
 
 absl::StatusOr<TableImport::Batch> TableImport::ReadBatch() {
   if (reader_ == nullptr) RETURN_IF_ERROR(OpenObject());
+  const model::TableSchema schema = client::SchemaOf(transfer_.table());
   Batch batch;
-  for (size_t passed = 0, bytes = 0; batch.writes.size() + batch.refused.size() < kLoadWritesMax &&
-                                     bytes < kImportBatchBytes && passed < kPassedRecordsMax;) {
+  std::map<std::string, size_t> places;  // of the writes, by key
+  for (size_t passed = 0, bytes = 0;
+       batch.writes.size() + batch.replaced + batch.refused.size() < kLoadWritesMax &&
+       bytes < kImportBatchBytes && passed < kPassedRecordsMax;) {
     ASSIGN_OR_RETURN(const std::optional<records::Record> record, reader_->Next());
     batch.ends_object = !record.has_value();
     if (batch.ends_object) break;
@@ -96,10 +101,17 @@ absl::StatusOr<TableImport::Batch> TableImport::ReadBatch() {
                                  record->deletes ? "an import into a new table cannot delete"
                                                  : record->item.status().message().substr(0, 500));
     } else {
-      data::v1::Request& write = batch.writes.emplace_back();
-      write.mutable_put()->set_item(model::EncodeItem(*record->item));
-      bytes += write.put().item().size();
-      batch.lines.push_back(record->line);
+      // The writes of a batch apply in any order, so a later record replaces an earlier one here.
+      const absl::StatusOr<model::KeyView> key = schema.ValidateItemKeys(*record->item);
+      size_t place = batch.writes.size();
+      if (key.ok() && model::ValidateItem(*record->item).ok())
+        place = places.try_emplace(model::EncodeItemKey(schema.id, *key), place).first->second;
+      if (place < batch.writes.size()) ++batch.replaced;
+      batch.writes.resize(std::max(batch.writes.size(), place + 1));
+      batch.lines.resize(batch.writes.size());
+      batch.writes[place].mutable_put()->set_item(model::EncodeItem(*record->item));
+      batch.lines[place] = record->line;
+      bytes += batch.writes[place].put().item().size();
     }
   }
   return batch;
@@ -119,6 +131,7 @@ void TableImport::Count(const Batch& batch, const std::vector<data::v1::Response
       Skip(batch.lines[i], responses[i].message());
     if (responses[i].error() == data::v1::ERROR_NONE) transfer_.set_items(transfer_.items() + 1);
   }
+  transfer_.set_items(transfer_.items() + batch.replaced);
   records_ = std::max(records_, read_records_);
   if (!batch.ends_object) return;
   transfer_.set_bytes(transfer_.bytes() + read_bytes_);

@@ -30,6 +30,7 @@ class TableImport : public LoadSource {
     std::vector<data::v1::Request> writes;
     std::vector<uint64_t> lines;                            // of each write
     std::vector<std::pair<uint64_t, std::string>> refused;  // line and cause
+    size_t replaced = 0;  // records whose key a later one of the batch has too
     bool ends_object = false;
   };
 

@@ -168,6 +168,13 @@ class BucketTest(SdkTest):
         with self.assertRaisesRegex(ApiError, "InvalidExportTimeException"):
             self.exported(table, ExportType="INCREMENTAL_EXPORT", IncrementalExportSpecification={"ExportFromTime": 5})
 
+    def test_the_last_record_of_a_key_wins_in_an_import(self) -> None:
+        rows = (f"{key},{version}\n" for version in range(1500) for key in "ab")
+        self.objects["repeated/one"] = ("id,kind\n" + "".join(rows)).encode()
+        ended = self.run_import("repeated", "repeated/", InputFormat="CSV")
+        self.assertEqual((ended["ImportStatus"], ended["ImportedItemCount"]), ("COMPLETED", 3000))
+        self.assertEqual(items_of(self.db, "repeated"), [strings(id=key, kind="1499") for key in "ab"])
+
     def test_an_import_names_what_it_could_not_read(self) -> None:
         self.objects["csv/one"] = b"a;x\n;no key\nb;y\n"
         ended = self.run_import(
