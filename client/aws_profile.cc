@@ -36,7 +36,8 @@ absl::StatusOr<std::function<Credentials()>> FindCredentials(const std::string& 
   const std::string name = named.empty() ? "default" : named;
   const AwsProfiles files;
   const absl::StatusOr<Credentials> first = KeysOfProfile(files, name);
-  if (!first.ok() && !named.empty()) return first.status();
+  if (!first.ok() && (!named.empty() || absl::IsInvalidArgument(files.Read(name).status())))
+    return first.status();
   if (!first.ok()) return of_environment;
   return Callback([files, name, last = *first]() mutable {
     return last = KeysOfProfile(files, name).value_or(last);

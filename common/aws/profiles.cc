@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "common/base/environment.h"
+#include "common/base/status.h"
 #include "common/env/file_system.h"
 #include "common/env/text_file.h"
 #include "common/options/config_syntax.h"
@@ -14,13 +15,14 @@ namespace {
 
 constexpr uint64_t kProfileFileBytesMax = 1 << 20;
 
-std::string ReadProfileFile(const std::string& path) {
-  const std::string text =
-      ReadTextFile(PosixFileSystem(),
-                   path.starts_with("~/") ? EnvironmentValue("HOME") + path.substr(1) : path,
-                   kProfileFileBytesMax)
-          .value_or("");
-  return absl::StrReplaceAll(text, {{"\u00a0", " "}});
+// A missing file has no profiles. One in another encoding must not pass for that, because other
+// keys would then be used.
+absl::StatusOr<std::string> ReadProfileFile(const std::string& path) {
+  const absl::StatusOr<std::string> text = ReadTextFile(
+      PosixFileSystem(), path.starts_with("~/") ? EnvironmentValue("HOME") + path.substr(1) : path,
+      kProfileFileBytesMax);
+  if (absl::IsInvalidArgument(text.status())) return text;
+  return absl::StrReplaceAll(text.value_or(""), {{"\u00a0", " "}});
 }
 
 // Removes the quotes and comments around pasted keys. A secret may contain any character, so only
@@ -76,9 +78,9 @@ AwsProfiles::AwsProfiles(const std::string& prefix) {
 }
 
 absl::StatusOr<IniSection> AwsProfiles::Read(const std::string& name) const {
-  const std::optional<IniSection> first =
-      ReadProfileSection(ReadProfileFile(credentials_file_), name);
-  const std::string config = ReadProfileFile(config_file_);
+  ASSIGN_OR_RETURN(const std::string credentials, ReadProfileFile(credentials_file_));
+  ASSIGN_OR_RETURN(const std::string config, ReadProfileFile(config_file_));
+  const std::optional<IniSection> first = ReadProfileSection(credentials, name);
   std::optional<IniSection> second = ReadProfileSection(config, HeadingOfProfile(config, name));
   if (!first.has_value() && !second.has_value()) {
     return absl::NotFoundError(absl::StrCat("the profile '", name, "' is neither in ",
