@@ -22,18 +22,15 @@ constexpr auto kConfigQuotes = std::to_array<std::pair<absl::string_view, absl::
 
 // Text that was copied from a web page or a document has no-break and zero-width spaces.
 std::string WithPlainSpaces(absl::string_view line) {
-  std::string rest(line);
-  const bool is_utf8 = ToUtf8("UTF-8", rest).ok() && rest.empty();
-  return absl::StrReplaceAll(is_utf8 ? std::string(line) : FromWindows1252(line),
-                             {{"\u00a0", " "},
-                              {"\u2007", " "},
-                              {"\u2009", " "},
-                              {"\u202f", " "},
-                              {"\u3000", " "},
-                              {"\u200b", ""},
-                              {"\u200e", ""},
-                              {"\u2060", ""},
-                              {kUtf8Mark, ""}});
+  return absl::StrReplaceAll(line, {{"\u00a0", " "},
+                                    {"\u2007", " "},
+                                    {"\u2009", " "},
+                                    {"\u202f", " "},
+                                    {"\u3000", " "},
+                                    {"\u200b", ""},
+                                    {"\u200e", ""},
+                                    {"\u2060", ""},
+                                    {kUtf8Mark, ""}});
 }
 
 bool IsBlankOrComment(absl::string_view text) {

@@ -130,10 +130,8 @@ std::vector<std::string> DotenvFilesOf(const YAML::Node& service, const std::str
 }
 
 void AddDotenv(absl::string_view text, TemplateParameters& variables) {
-  const std::string lines =
-      absl::StrReplaceAll(absl::StripPrefix(text, "\xEF\xBB\xBF"), {{"\r\n", "\n"}, {"\r", "\n"}});
   TemplateParameters own;
-  for (absl::string_view rest = lines; !rest.empty(); TakeUntil(rest, "\n")) {
+  for (absl::string_view rest = text; !rest.empty(); TakeUntil(rest, "\n")) {
     SkipLetters(rest, " \t\n");
     const std::string name(TakeDotenvName(rest));
     if (!name.empty()) own[name] = TakeDotenvValue(rest);

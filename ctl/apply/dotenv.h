@@ -14,7 +14,8 @@ namespace ringleader::ctl {
 std::vector<std::string> DotenvFilesOf(const YAML::Node& service, const std::string& folder,
                                        const std::string& stage);
 
-// Adds the variables of the text that `variables` lacks. Their references are not replaced yet.
+// Adds the variables that `variables` lacks, from the result of ReadTemplateText. Their references
+// are not replaced yet.
 void AddDotenv(absl::string_view text, TemplateParameters& variables);
 
 // Replaces $NAME, ${NAME} and ${NAME:-DEFAULT} from the environment, or else from `variables`.

@@ -14,8 +14,6 @@
 #include "common/base/status.h"
 #include "common/env/file_system.h"
 #include "common/env/text_file.h"
-#include "jobs/formats/text_input.h"
-#include "model/item_codec.h"
 #include "simdjson.h"
 
 namespace ringleader::ctl {
@@ -172,18 +170,7 @@ absl::StatusOr<YAML::Node> ParseJsonOrYaml(const std::string& text) {
   simdjson::dom::parser parser;
   simdjson::dom::element json;
   if (parser.parse(text).get(json) == simdjson::SUCCESS) return NodeOfJson(json);
-  return ParseYaml(absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}}));
-}
-
-absl::StatusOr<std::string> DecodeTemplate(std::string bytes) {
-  records::TextInput input([&bytes] { return std::exchange(bytes, {}); });
-  while (input.Fill()) {
-    if (input.text().size() > kTemplateBytesMax)
-      return absl::InvalidArgumentError(
-          absl::StrCat("its text exceeds ", kTemplateBytesMax, " bytes"));
-  }
-  RETURN_IF_ERROR(input.status());
-  return model::IsUtf8(input.text()) ? std::string(input.text()) : FromWindows1252(input.text());
+  return ParseYaml(text);
 }
 
 }  // namespace
@@ -193,13 +180,11 @@ absl::Status TemplateExpandsTooFar() {
 }
 
 absl::StatusOr<std::string> ReadTemplateText(const std::string& path) {
-  ASSIGN_OR_RETURN(std::string bytes, ReadFile(PosixFileSystem(), path, kTemplateBytesMax));
-  return DecodeTemplate(std::move(bytes));
+  return ReadTextFile(PosixFileSystem(), path, kTemplateBytesMax);
 }
 
 absl::StatusOr<YAML::Node> ParseTemplate(const std::string& text, const TemplateWarn& warn) {
-  ASSIGN_OR_RETURN(const std::string decoded, DecodeTemplate(text));
-  ASSIGN_OR_RETURN(const YAML::Node root, ParseJsonOrYaml(decoded));
+  ASSIGN_OR_RETURN(const YAML::Node root, ParseJsonOrYaml(text));
   RETURN_IF_ERROR(KeyMerger(warn).Visit(root));
   return root;
 }

@@ -21,7 +21,7 @@ inline constexpr size_t kTemplateWorkMax = 16 << 20;
 inline constexpr size_t kWorkOfNode = 64;
 absl::Status TemplateExpandsTooFar();
 
-// Returns the file as UTF-8. It may be UTF-16 or Windows-1252, and have at most 4 MiB.
+// Returns the text of a UTF-8 file of at most 4 MiB.
 absl::StatusOr<std::string> ReadTemplateText(const std::string& path);
 // Parses JSON or YAML, and resolves merge keys. The last of two equal keys applies, with a warning.
 absl::StatusOr<YAML::Node> ParseTemplate(

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "common/base/status.h"
 #include "common/env/file_system.h"
 #include "ctl/apply/table_forms.h"
@@ -240,7 +241,9 @@ absl::StatusOr<std::vector<TemplateTable>> ReadTemplateTables(
     tables = absl::InvalidArgumentError("a list and a map are mixed up in a table's definition");
   }
   if (tables.ok()) return tables;
-  return MakeError(ErrorKind::kValidation, absl::StrCat(path, ": ", tables.status().message()));
+  const std::string named = path + ": ";
+  return MakeError(ErrorKind::kValidation,
+                   absl::StrCat(named, absl::StripPrefix(tables.status().message(), named)));
 }
 
 }  // namespace ringleader::ctl

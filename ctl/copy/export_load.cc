@@ -65,7 +65,6 @@ absl::StatusOr<std::unique_ptr<ExportLoad>> ExportLoad::Open(const ExportLocatio
   if (!set.has_value() || !set->is_complete)
     return UnusableExport(root +
                           " has no finished full export without a filter, or has filtered changes");
-  if (!set->overlap.empty()) return UnusableExport(set->overlap);
   load->set_ = *std::move(set);
   const std::string table = JsonTextAt(described, "TableArn");
   if (load->set_.table_arn != table)

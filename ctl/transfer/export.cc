@@ -1,9 +1,10 @@
 #include "ctl/transfer/export.h"
 
-#include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "ringleader/error.h"
 
 namespace ringleader::ctl {
 namespace {
@@ -22,71 +23,51 @@ bool MayBeOnePartitions(const absl::Status& error) {
   }
 }
 
-class Export {
- public:
-  Export(const ExportOptions& options, const ScanTable& scan, const WritePage& write)
-      : options_(options), scan_(scan), write_(write), parts_(options.partitions.size()) {}
-
-  ExportResult Run() {
-    for (size_t part = 0; part < parts_.size(); ++part) Read(part, options_.brief_timeout);
-    for (size_t part = 0; part < parts_.size(); ++part) {
-      if (!parts_[part].is_read) Read(part, options_.timeout);
-    }
-    for (size_t part = 0; part < parts_.size(); ++part) {
-      if (parts_[part].is_read) continue;
-      result_.missing.push_back(
-          {options_.partitions[part], !parts_[part].last_key.empty(), parts_[part].why});
-    }
-    return std::move(result_);
-  }
-
- private:
-  struct Part {
-    model::Item last_key;  // of the newest page; empty: none was read
-    bool is_read = false;  // to its end
-    absl::Status why;      // it is not
-  };
-
-  void Read(size_t number, std::chrono::milliseconds timeout) {
-    Part& part = parts_[number];
-    QueryOptions options;
-    options.segment = static_cast<uint32_t>(number);
-    options.segments = static_cast<uint32_t>(parts_.size());
-    options.timeout = timeout;
-    while (result_.status.ok() && !part.is_read) {
-      options.start_key = part.last_key;
-      const absl::StatusOr<QueryPage> page = scan_(options);
-      if (!page.ok()) {
-        part.why = page.status();
-        if (!MayBeOnePartitions(page.status())) result_.status = page.status();
-        return;
-      }
-      result_.counts.items += page->items.size();
-      ++result_.counts.pages;
-      result_.status = write_(*page, result_.counts);
-      part.last_key = page->last_key;
-      part.is_read = page->last_key.empty();
-    }
-  }
-
-  const ExportOptions& options_;
-  const ScanTable& scan_;
-  const WritePage& write_;
-  std::vector<Part> parts_;
-  ExportResult result_;
+// The tokens from a position on that are still to be read.
+struct UnreadRange {
+  ScanPosition from;
+  model::Token last_token = 0;
+  MissingPartition cause = {};
 };
+
+// Adds the rest of each partition that fails to `unread`.
+absl::Status ReadRange(const UnreadRange& range, std::chrono::milliseconds timeout,
+                       const ScanPartition& scan, const WriteItems& write,
+                       std::vector<UnreadRange>& unread) {
+  for (ScanPosition position = range.from;;) {
+    PartitionPage page = scan(position, timeout);
+    if (!page.status.ok() && !MayBeOnePartitions(page.status)) return page.status;
+    if (!page.status.ok()) {
+      unread.push_back(
+          {position, page.last_token, {page.partition, !position.after.empty(), page.status}});
+    } else if (absl::Status written = write(page.items); !written.ok()) {
+      return written;
+    }
+    if (page.next.after.empty() && page.last_token >= range.last_token) return absl::OkStatus();
+    position = page.next.after.empty() ? ScanPosition{page.last_token + 1} : std::move(page.next);
+  }
+}
 
 }  // namespace
 
-ExportResult ExportTable(const ExportOptions& options, const ScanTable& scan,
-                         const WritePage& write) {
-  return Export(options, scan, write).Run();
+ExportResult ExportTable(const ExportOptions& options, const ScanPartition& scan,
+                         const WriteItems& write) {
+  ExportResult result;
+  std::vector<UnreadRange> unread = {{{}, UINT64_MAX}};
+  for (const std::chrono::milliseconds timeout : {options.brief_timeout, options.timeout}) {
+    for (const UnreadRange& range : std::exchange(unread, {})) {
+      result.status = ReadRange(range, timeout, scan, write, unread);
+      if (!result.status.ok()) return result;
+    }
+  }
+  for (const UnreadRange& range : unread) result.missing.push_back(range.cause);
+  return result;
 }
 
 std::string MissingText(const ExportResult& result, size_t partitions) {
   std::vector<std::string> names;
   for (const MissingPartition& missing : result.missing) {
-    names.push_back(absl::StrCat(missing.name, missing.is_begun ? " (partly exported)" : ""));
+    names.push_back(absl::StrCat(missing.id, missing.is_begun ? " (partly exported)" : ""));
   }
   return absl::StrCat(
       result.missing.size(), " of ", partitions,

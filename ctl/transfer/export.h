@@ -1,5 +1,5 @@
-// Reading a whole table partition by partition, so that one that is away costs its own items and
-// no others.
+// Reads a whole table partition by partition, for an export without a snapshot. A partition that is
+// unavailable costs its own items and no others, however unevenly splits have divided the ring.
 //
 // Each partition is asked for briefly at first; those that did not answer then are asked once more
 // at the end, for longer, from where their last page ended.
@@ -14,42 +14,50 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "ringleader/client.h"
+#include "model/item.h"
+#include "model/token.h"
 
 namespace ringleader::ctl {
 
-struct ExportCounts {
-  uint64_t items = 0;
-  uint64_t pages = 0;
-};
-
 struct ExportOptions {
-  // The names of equal segments of the ring, in order, as messages show them.
-  std::vector<std::string> partitions;
   // Of one page: at first, and when those that are missing are asked again.
   std::chrono::milliseconds brief_timeout{2000};
   std::chrono::milliseconds timeout{10000};
 };
 
-using ScanTable = std::function<absl::StatusOr<QueryPage>(const QueryOptions& options)>;
-// What is read, in no particular order of partitions. An error ends the export with it.
-using WritePage = std::function<absl::Status(const QueryPage& page, const ExportCounts& so_far)>;
+struct ScanPosition {
+  model::Token token = 0;  // of `after`, or else the first of a partition
+  std::string after = {};  // the encoded key after which the scan continues
+};
+
+struct PartitionPage {
+  // These two describe the partition that was asked, also after an error.
+  uint64_t partition = 0;
+  model::Token last_token = 0;
+  absl::Status status = {};
+  std::vector<model::Item> items = {};
+  ScanPosition next = {};  // without `after` at the end of the partition
+};
+
+// Reads a page of the partition that has the position's token now.
+using ScanPartition = std::function<PartitionPage(const ScanPosition&, std::chrono::milliseconds)>;
+// Takes the items in no particular order. An error ends the export with it.
+using WriteItems = std::function<absl::Status(const std::vector<model::Item>&)>;
 
 struct MissingPartition {
-  std::string name;
+  uint64_t id = 0;
   bool is_begun = false;  // some of its items are written
   absl::Status why;
 };
 
 struct ExportResult {
-  ExportCounts counts;
   std::vector<MissingPartition> missing;
   // Not OK: it ended early, by an error of writing or one that no other partition would spare.
   absl::Status status;
 };
 
-ExportResult ExportTable(const ExportOptions& options, const ScanTable& scan,
-                         const WritePage& write);
+ExportResult ExportTable(const ExportOptions& options, const ScanPartition& scan,
+                         const WriteItems& write);
 
 // What an operator is told: which partitions are missing, and why.
 std::string MissingText(const ExportResult& result, size_t partitions);

@@ -1,24 +1,29 @@
 #include "ctl/transfer/export_file.h"
 
+#include <algorithm>
+#include <array>
 #include <iostream>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "common/base/status.h"
+#include "common/env/text_file.h"
+#include "ctl/frame/interruption.h"
 #include "ctl/frame/item_text.h"
 #include "jobs/formats/compression.h"
-#include "jobs/formats/csv.h"
+#include "jobs/formats/csv_row.h"
 #include "model/item_codec.h"
 
 namespace ringleader::ctl {
 namespace {
 
-constexpr size_t kSpreadsheetColumnsMax = 16384;
-
-absl::Status SpoolFailure() {
-  return MakeError(ErrorKind::kInternal, "a CSV export needs room for the table in /tmp");
-}
+constexpr size_t kCsvChunkBytes = 1 << 20;
+constexpr auto kUnwrittenFormats = std::to_array<absl::string_view>(
+    {".xlsx", ".xls", ".ods", ".tsv", ".ion", ".parquet", ".xml", ".yaml", ".yml", ".rdb"});
+constexpr auto kUnwrittenCompressions =
+    std::to_array<absl::string_view>({".zst", ".zip", ".xz", ".bz2", ".tar", ".tgz"});
 
 absl::Status StandardOutputFailure() {
   return MakeError(ErrorKind::kInternal, "writing to standard output failed");
@@ -29,6 +34,24 @@ absl::Status WriteFailure(const absl::Status& cause) {
 }
 
 }  // namespace
+
+absl::StatusOr<ExportFormat> FormatOfExport(absl::string_view path,
+                                            std::optional<ExportFormat> given) {
+  const std::string lower = absl::AsciiStrToLower(path);
+  const absl::string_view name = absl::StripSuffix(lower, ".gz");
+  const absl::string_view suffix = absl::ClippedSubstr(name, name.rfind('.'));
+  if (std::ranges::count(kUnwrittenCompressions, suffix) > 0) {
+    return MakeError(ErrorKind::kValidation,
+                     absl::StrCat(path, ": an export cannot write ", suffix,
+                                  "; a name that ends in .gz is compressed with gzip"));
+  }
+  if (!given.has_value() && std::ranges::count(kUnwrittenFormats, suffix) > 0) {
+    return MakeError(ErrorKind::kValidation,
+                     absl::StrCat(path, ": an export cannot write ", suffix,
+                                  "; name a file that ends in .json or .csv, or add --format"));
+  }
+  return given.value_or(suffix == ".csv" ? ExportFormat::kCsv : ExportFormat::kJson);
+}
 
 absl::Status ExportFile::NoteFailure(absl::Status cause) {
   has_failed_ |= !cause.ok();
@@ -42,8 +65,9 @@ std::string ExportFile::Outcome() const {
 }
 
 absl::Status ExportFile::Append(const std::string& text) {
+  RETURN_IF_ERROR(Interruption::Check());
   if (is_stdout()) return std::cout << text ? absl::OkStatus() : StandardOutputFailure();
-  const bool compresses = format_ == ExportFormat::kDynamoDbExport && absl::EndsWith(path_, ".gz");
+  const bool compresses = absl::EndsWithIgnoreCase(path_, ".gz");
   return WriteFailure(file_->Append(compresses ? records::Gzip(text) : text));
 }
 
@@ -69,55 +93,47 @@ absl::Status ExportFile::Write(const std::vector<model::Item>& items) {
 }
 
 absl::Status ExportFile::Spool(const std::vector<model::Item>& items) {
-  if (spool_ == nullptr) {
-    FILE* const created = std::tmpfile();
-    if (created == nullptr) return SpoolFailure();
-    spool_.reset(created, [](FILE* done) { static_cast<void>(std::fclose(done)); });
-  }
+  RETURN_IF_ERROR(Interruption::Check());
   for (const model::Item& item : items) {
-    for (const model::Attribute& attribute : item) attributes_.insert(attribute.name);
-    if (attributes_.size() > kSpreadsheetColumnsMax) {
-      return MakeError(
-          ErrorKind::kValidation,
-          absl::StrCat("CSV is limited to ", kSpreadsheetColumnsMax, " different attributes"));
+    for (const auto& [name, value] : item) found_columns_.insert({name, value.type()});
+    if (found_columns_.size() > records::kCsvColumnsMax) {
+      return MakeError(ErrorKind::kValidation,
+                       absl::StrCat("CSV is limited to ", records::kCsvColumnsMax,
+                                    " columns, one for each type of an attribute; export JSON"));
     }
-    const std::string bytes = model::EncodeItem(item);
-    const size_t size = bytes.size();
-    if (std::fwrite(&size, sizeof size, 1, spool_.get()) != 1 ||
-        std::fwrite(bytes.data(), 1, size, spool_.get()) != size)
-      return SpoolFailure();
+    RETURN_IF_ERROR(WriteFailure(spool_.Append(model::EncodeItem(item))));
   }
   return absl::OkStatus();
 }
 
 // The byte order mark makes spreadsheets read the file as UTF-8.
 absl::Status ExportFile::WriteCsv() {
-  for (const std::string& column : columns_) attributes_.erase(column);
-  columns_.insert(columns_.end(), attributes_.begin(), attributes_.end());
-  const auto row = [this](const auto& cell_of) {
-    return absl::StrJoin(
-               columns_, ",",
-               [&cell_of](std::string* out, const std::string& name) { *out += cell_of(name); }) +
-           "\r\n";
-  };
-  RETURN_IF_ERROR(
-      Append("\xef\xbb\xbf" + row([](absl::string_view name) { return records::CsvCell(name); })));
-  if (std::fseek(spool_.get(), 0, SEEK_SET) != 0) return SpoolFailure();
-  for (size_t size = 0; std::fread(&size, sizeof size, 1, spool_.get()) == 1;) {
-    std::string bytes(size, '\0');
-    if (std::fread(bytes.data(), 1, size, spool_.get()) != size) return SpoolFailure();
-    ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(bytes));
-    RETURN_IF_ERROR(Append(row([&item](const std::string& name) {
-      return item.Find(name) == nullptr ? "" : records::CsvCell(*item.Find(name));
-    })));
+  for (const records::ExportColumn& column : columns_) found_columns_.erase(column);
+  columns_.insert(columns_.end(), found_columns_.begin(), found_columns_.end());
+  std::string text(kUtf8Mark);
+  for (const records::ExportColumn& column : columns_) {
+    records::AppendExportTitle(column, text);
+    text += &column == &columns_.back() ? "\r\n" : ",";
   }
-  return std::ferror(spool_.get()) == 0 ? absl::OkStatus() : SpoolFailure();
+  for (uint64_t offset = 0; offset < spool_.end();) {
+    ASSIGN_OR_RETURN(const std::string bytes, spool_.Read(offset));
+    ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(bytes));
+    for (const records::ExportColumn& column : columns_) {
+      const model::AttributeValue* const value = item.Find(column.name);
+      if (value != nullptr && value->type() == column.type) records::AppendExportCell(*value, text);
+      text += &column == &columns_.back() ? "\r\n" : ",";
+    }
+    if (text.size() >= kCsvChunkBytes) RETURN_IF_ERROR(Append(std::exchange(text, {})));
+  }
+  return Append(text);
 }
 
 absl::Status ExportFile::Finish() {
-  if (spool_ != nullptr) RETURN_IF_ERROR(WriteCsv());
+  RETURN_IF_ERROR(Interruption::Check());
+  if (!is_stdout() && file_ == nullptr) RETURN_IF_ERROR(Write({}));
+  if (format_ == ExportFormat::kCsv) RETURN_IF_ERROR(WriteCsv());
   if (is_stdout()) return std::cout.flush() ? absl::OkStatus() : StandardOutputFailure();
-  return file_ == nullptr ? absl::OkStatus() : WriteFailure(file_->Commit());
+  return WriteFailure(file_->Commit());
 }
 
 absl::Status ExportFile::End() {

@@ -4,8 +4,8 @@
 #define RINGLEADER_CTL_TRANSFER_EXPORT_FILE_H_
 
 #include <cstdint>
-#include <cstdio>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -13,18 +13,25 @@
 
 #include "absl/status/status.h"
 #include "common/env/file_replacement.h"
+#include "jobs/formats/csv_export.h"
+#include "jobs/formats/scratch_file.h"
 #include "model/item.h"
 
 namespace ringleader::ctl {
 
 enum class ExportFormat : uint8_t { kJson, kDynamoDbJson, kDynamoDbExport, kCsv };
 
+// Returns `given`, or else the format that the file's suffix names; JSON if it names none. Refuses
+// a suffix that promises what no export writes, such as .xlsx.
+absl::StatusOr<ExportFormat> FormatOfExport(absl::string_view path,
+                                            std::optional<ExportFormat> given);
+
 class ExportFile {
  public:
-  // `path` "-" is standard output. `first_columns` come first in CSV. `file_system` must outlive
-  // the object.
+  // `path` "-" is standard output. A name that ends in .gz is compressed. `first_columns` come
+  // first in CSV. `file_system` must outlive the object.
   ExportFile(FileSystem& file_system, std::string path, ExportFormat format,
-             std::vector<std::string> first_columns)
+             std::vector<records::ExportColumn> first_columns)
       : file_system_(file_system),
         path_(std::move(path)),
         format_(format),
@@ -36,6 +43,8 @@ class ExportFile {
   // Ends an export that lacks items. Returns a clause that says where the `items` written so far
   // are. If the file exists, they go to one beside it.
   std::string EndIncomplete(uint64_t items);
+  // Returns a clause that says what has become of the output, if the export does not end.
+  std::string Outcome() const;
   bool is_stdout() const { return path_ == "-"; }
 
  private:
@@ -44,7 +53,6 @@ class ExportFile {
   absl::Status Append(const std::string& text);
   absl::Status Finish();
   absl::Status NoteFailure(absl::Status cause);
-  std::string Outcome() const;
 
   FileSystem& file_system_;
   const std::string path_;
@@ -53,9 +61,9 @@ class ExportFile {
   bool has_failed_ = false;
   // The header of a CSV file needs the attributes of all items, so the items wait in a temporary
   // file.
-  std::shared_ptr<FILE> spool_;
-  std::vector<std::string> columns_;
-  std::set<std::string> attributes_;
+  records::ScratchFile spool_;
+  std::vector<records::ExportColumn> columns_;
+  std::set<records::ExportColumn> found_columns_;
 };
 
 }  // namespace ringleader::ctl

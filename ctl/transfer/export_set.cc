@@ -131,9 +131,10 @@ class ExportSetReader {
                                   "; export that period too"));
     // An incremental export omits an item that was created and deleted within its period.
     if (next.from < set_.end && next.to > set_.end) {
-      set_.overlap =
-          absl::StrCat("two exports cover the time ", PeriodText(next.from, set_.end),
-                       ", so an item that was created then and deleted later may remain");
+      return Refusal(next.folder,
+                     absl::StrCat("two exports cover the time ", PeriodText(next.from, set_.end),
+                                  ", so a deleted item could remain; export the changes again from "
+                                  "the end of that time"));
     }
     return absl::OkStatus();
   }

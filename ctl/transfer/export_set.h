@@ -34,12 +34,11 @@ struct ExportSet {
   std::vector<std::string> export_arns;   // of the exports that the files belong to
   bool is_complete = false;               // it begins with a full export, and shows no filter
   absl::Time end = absl::InfinitePast();  // the moment of the table that the files add up to
-  std::string overlap;                    // a warning, if two periods overlap
 };
 
 // `names` are the sorted names of all objects of `store`, and `root` is put before them in the
 // result and in errors. Returns nothing if no object is a manifest. Returns an error for a missing
-// file, a gap between periods, two full exports, or exports of different tables.
+// file, a gap or an overlap of periods, two full exports, or exports of different tables.
 absl::StatusOr<std::optional<ExportSet>> ReadExportSet(ObjectStore& store, const std::string& root,
                                                        const std::vector<std::string>& names);
 

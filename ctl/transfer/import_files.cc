@@ -36,7 +36,7 @@ absl::Status CheckDigest(const DataFile& file) {
                                                         ". Nothing was imported"));
 }
 
-absl::Status AddFolderFiles(const std::string& folder, ImportInputs& inputs) {
+absl::Status AddFolderFiles(const std::string& folder, std::vector<DataFile>& files) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, FilesOfFolder(folder));
   if (names.empty()) return Unreadable(folder, "the folder has no files");
   const std::string root = fs::path(folder) / "";
@@ -45,13 +45,12 @@ absl::Status AddFolderFiles(const std::string& folder, ImportInputs& inputs) {
   if (!exports.has_value()) {
     std::vector<fs::path> paths(names.begin(), names.end());
     std::ranges::sort(paths);
-    for (const fs::path& path : paths) inputs.files.push_back({root + path.string()});
+    for (const fs::path& path : paths) files.push_back({root + path.string()});
     return absl::OkStatus();
   }
-  if (!exports->overlap.empty()) inputs.warnings.push_back(exports->overlap);
   for (const DataFile& file : exports->files) {
     if (!file.md5.empty()) RETURN_IF_ERROR(CheckDigest(file));
-    inputs.files.push_back(file);
+    files.push_back(file);
   }
   return absl::OkStatus();
 }
@@ -76,18 +75,18 @@ absl::StatusOr<std::vector<std::string>> FilesOfFolder(const std::string& folder
   return names;
 }
 
-absl::StatusOr<ImportInputs> FilesToImport(const std::vector<std::string>& paths) {
-  ImportInputs inputs;
+absl::StatusOr<std::vector<DataFile>> FilesToImport(const std::vector<std::string>& paths) {
+  std::vector<DataFile> files;
   for (const std::string& path : paths) {
     if (path != "-" && ::access(path.c_str(), R_OK) != 0)
       return Unreadable(path, std::strerror(errno));
     if (std::error_code ignored; path != "-" && fs::is_directory(path, ignored)) {
-      RETURN_IF_ERROR(AddFolderFiles(path, inputs));
+      RETURN_IF_ERROR(AddFolderFiles(path, files));
     } else {
-      inputs.files.push_back({path});
+      files.push_back({path});
     }
   }
-  return inputs;
+  return files;
 }
 
 uint64_t FileBytes(const std::string& file) {

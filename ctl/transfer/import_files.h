@@ -10,16 +10,11 @@
 
 namespace ringleader::ctl {
 
-struct ImportInputs {
-  std::vector<DataFile> files;
-  std::vector<std::string> warnings;
-};
-
 // Returns the files that `paths` name, in order. A folder stands for its files in the order of
 // their names, and a folder of DynamoDB's exports for their data files, whose checksums are
 // checked.
 // "-" is standard input. Returns kNotFound if a file is missing.
-absl::StatusOr<ImportInputs> FilesToImport(const std::vector<std::string>& paths);
+absl::StatusOr<std::vector<DataFile>> FilesToImport(const std::vector<std::string>& paths);
 
 // Returns the sorted, relative paths of the files below a folder, without the hidden ones.
 absl::StatusOr<std::vector<std::string>> FilesOfFolder(const std::string& folder);

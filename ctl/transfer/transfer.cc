@@ -1,19 +1,15 @@
 // ringctl import and export.
 #include "ctl/transfer/transfer.h"
 
-#include <algorithm>
-#include <iostream>
+#include <filesystem>
 #include <map>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
-#include "client/routing/scan.h"
 #include "common/base/status.h"
+#include "common/env/text_file.h"
 #include "ctl/frame/context.h"
-#include "ctl/frame/hints.h"
-#include "ctl/frame/item_text.h"
-#include "ctl/transfer/export.h"
-#include "ctl/transfer/export_file.h"
+#include "ctl/transfer/export_command.h"
 #include "ctl/transfer/import_create.h"
 #include "ctl/transfer/import_files.h"
 #include "ctl/transfer/table_dumps.h"
@@ -26,11 +22,6 @@ const std::map<std::string, records::Notation> kNotations = {
     {"auto", records::Notation::kAuto},
     {"plain", records::Notation::kPlain},
     {"dynamodb", records::Notation::kDynamoDb}};
-const std::map<std::string, ExportFormat> kExportFormats = {
-    {"json", ExportFormat::kJson},
-    {"dynamodb-json", ExportFormat::kDynamoDbJson},
-    {"dynamodb-export", ExportFormat::kDynamoDbExport},
-    {"csv", ExportFormat::kCsv}};
 
 struct ImportArguments {
   std::string table;
@@ -38,22 +29,15 @@ struct ImportArguments {
   uint32_t parallel = 4096;
   std::string notation = "auto";
   std::vector<std::string> types;
-  records::ReadOptions options = {.requires_records = true, .reports_duplicates = true};
+  records::ReadOptions options = {
+      .requires_records = true, .reports_duplicates = true, .doubts_apostrophes = true};
   std::string delimiter;
   bool creates = false;
   std::string key;
   std::string sort;
 };
 
-struct ExportArguments {
-  std::string table;
-  std::string file = "-";
-  std::string format = "json";
-  bool is_dynamodb_json = false;
-  bool is_eventual = false;
-};
-
-absl::Status RunImport(const Context& context, const ImportArguments& arguments) {
+absl::StatusOr<records::ReadOptions> ReadOptionsOf(const ImportArguments& arguments) {
   records::ReadOptions options = arguments.options;
   options.notation = kNotations.at(arguments.notation);
   if (options.table.empty()) options.table = arguments.table;
@@ -72,17 +56,34 @@ absl::Status RunImport(const Context& context, const ImportArguments& arguments)
     }
     options.expected_columns.push_back(text.substr(0, colon));
   }
-  ASSIGN_OR_RETURN(ImportInputs inputs, FilesToImport(arguments.paths));
-  RETURN_IF_ERROR(SelectDumpedPages(options.table, inputs.files));
-  const std::vector<DataFile>& files = inputs.files;
+  if (const absl::Status known = TextDecoder(options.encoding).status(); !known.ok())
+    return MakeError(ErrorKind::kValidation, absl::StrCat("--encoding: ", known.message()));
+  return options;
+}
+
+// Text in another encoding may begin with lines that are also valid UTF-8, so a file is checked
+// before any of it is written. A pipe can be read only once.
+records::ReadBytes OpenText(const std::string& path, const std::string& encoding,
+                            uint64_t* bytes_read) {
+  uint64_t checked_bytes = 0;
+  if (std::error_code ignored; path != "-" && std::filesystem::is_regular_file(path, ignored)) {
+    const absl::Status is_text =
+        records::CheckIsText(ReadFileBytes(path, &checked_bytes), encoding);
+    if (!is_text.ok()) return [is_text] { return is_text; };
+  }
+  return ReadFileBytes(path, bytes_read);
+}
+
+absl::Status RunImport(const Context& context, const ImportArguments& arguments) {
+  ASSIGN_OR_RETURN(records::ReadOptions options, ReadOptionsOf(arguments));
+  ASSIGN_OR_RETURN(std::vector<DataFile> files, FilesToImport(arguments.paths));
+  RETURN_IF_ERROR(SelectDumpedPages(options.table, files));
   uint64_t bytes_total = 0;
   for (const DataFile& file : files) bytes_total += FileBytes(file.path);
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   TableWriter writer(context, *connection, arguments.table, arguments.parallel, bytes_total);
-  for (const std::string& warning : inputs.warnings)
-    writer.Report("warning", "warning: " + warning);
-  const auto open = [&writer](const DataFile& file) {
-    return ReadFileBytes(file.path, writer.bytes_read());
+  const auto open = [&writer, &options](const DataFile& file) {
+    return OpenText(file.path, options.encoding, writer.bytes_read());
   };
   records::ReadBytes first;
   if (arguments.creates && !files.empty()) {
@@ -98,72 +99,10 @@ absl::Status RunImport(const Context& context, const ImportArguments& arguments)
   return writer.Finish();
 }
 
-// An export reads equal segments of the ring. After splits, one may span several partitions.
-std::vector<std::string> SegmentNames(const client::ClusterMap& map) {
-  const auto segments = static_cast<uint32_t>(map.partitions().size());
-  std::vector<std::string> names(segments);
-  for (uint32_t i = 0; i < segments; ++i) {
-    const model::Token last =
-        i + 1 == segments ? UINT64_MAX : client::SegmentStart(i + 1, segments) - 1;
-    const auto* partition = map.FindByToken(client::SegmentStart(i, segments));
-    names[i] = absl::StrCat(partition->id());
-    while (partition->last_token() < last) {
-      partition = map.FindByToken(partition->last_token() + 1);
-      absl::StrAppend(&names[i], " or ", partition->id());
-    }
-  }
-  return names;
-}
-
-absl::Status RunExport(const Context& context, const ExportArguments& arguments) {
-  ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
-  ExportOptions options;
-  options.timeout = std::chrono::milliseconds(context.timeout_ms);
-  options.brief_timeout = std::min(options.brief_timeout, options.timeout);
-  connection->RunAndWait([&options](client::RequestSender& router) {
-    options.partitions = SegmentNames(router.map());
-  });
-  std::vector<std::string> keys;
-  if (const auto key = KnownKey(*connection, arguments.table)) {
-    keys.push_back(key->partition.name);
-    if (key->sort.has_value()) keys.push_back(key->sort->name);
-  }
-  ExportFile file(PosixFileSystem(), arguments.file,
-                  arguments.is_dynamodb_json ? ExportFormat::kDynamoDbJson
-                                             : kExportFormats.at(arguments.format),
-                  keys);
-  ProgressBar bar;
-  const ExportResult result = ExportTable(
-      options,
-      [&](QueryOptions scan) {
-        if (arguments.is_eventual) scan.consistency = Consistency::kEventual;
-        return connection->Scan(arguments.table, scan);
-      },
-      [&](const QueryPage& page, const ExportCounts& so_far) {
-        if (!file.is_stdout()) bar.Show(so_far.items, so_far.pages << 20);
-        return file.Write(page.items);
-      });
-  bar.End();
-  if (!result.status.ok()) {
-    if (result.counts.items == 0) return NamingTable(result.status, arguments.table);
-    return MakeError(KindOf(result.status), absl::StrCat(result.status.message(), "; ",
-                                                         file.EndIncomplete(result.counts.items)));
-  }
-  if (!result.missing.empty()) {
-    return MakeError(ErrorKind::kUnavailable,
-                     absl::StrCat(MissingText(result, options.partitions.size()), "\n",
-                                  file.EndIncomplete(result.counts.items),
-                                  "; `ringctl health` lists the problems"));
-  }
-  RETURN_IF_ERROR(file.End());
-  std::cerr << result.counts.items << " items exported\n";
-  return absl::OkStatus();
-}
-
 void AddImportCommand(CLI::App& app, Context& context) {
   CLI::App* importing = app.add_subcommand("import",
                                            "Import items from JSON, CSV, Ion or a DynamoDB export. "
-                                           "Format, compression and encoding are detected");
+                                           "Format and compression are detected");
   auto in = std::make_shared<ImportArguments>();
   importing->add_option("table", in->table, "The table's name")->required();
   importing->add_option("file", in->paths,
@@ -188,6 +127,10 @@ void AddImportCommand(CLI::App& app, Context& context) {
       ->allow_extra_args(false);
   importing->add_option("--delimiter", in->delimiter,
                         "The delimiter of CSV, or `tab`; by default it is detected");
+  importing
+      ->add_option("--encoding", in->options.encoding,
+                   "The encoding of the files, such as utf-16, windows-1252 or cp932")
+      ->capture_default_str();
   importing->add_flag("--trim", in->options.trims_cells, "Remove the spaces around CSV values");
   importing
       ->add_option("--skip-lines", in->options.skipped_lines,
@@ -217,24 +160,7 @@ absl::Status ImportSeed(const Context& context, const std::string& table,
 
 void AddTransferCommands(CLI::App& app, Context& context) {
   AddImportCommand(app, context);
-  CLI::App* exporting = app.add_subcommand(
-      "export",
-      "Export all items of a table. The export is not a point-in-time snapshot. If a "
-      "partition is unavailable, the others are exported and the exit code is 1");
-  auto out = std::make_shared<ExportArguments>();
-  exporting->add_option("table", out->table, "The table's name")->required();
-  exporting->add_option("file", out->file, "The file to write; - (the default) is standard output");
-  CLI::Option* format =
-      exporting
-          ->add_option("--format", out->format,
-                       "json (the default), dynamodb-json, dynamodb-export or csv")
-          ->check(CLI::IsMember(kExportFormats));
-  exporting->add_flag("--dynamodb-json", out->is_dynamodb_json, "Write items as DynamoDB JSON")
-      ->excludes(format);
-  exporting->add_flag("--eventual", out->is_eventual,
-                      "Read from any replica, also without a quorum; recent writes may be missing");
-  exporting->callback(
-      [&context, out] { context.run = [&context, out] { return RunExport(context, *out); }; });
+  AddExportCommand(app, context);
 }
 
 }  // namespace ringleader::ctl

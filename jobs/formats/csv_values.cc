@@ -49,7 +49,8 @@ absl::StatusOr<AttributeValue> ValueOfCell(const std::string& cell, AttributeTyp
     return AttributeValue::Binary(std::move(bytes));
   if (bool flag = false; type == AttributeType::kBool && absl::SimpleAtob(trimmed, &flag))
     return AttributeValue::Bool(flag);
-  if (type == AttributeType::kNull && trimmed == "true") return AttributeValue::Null();
+  if (type == AttributeType::kNull && absl::EqualsIgnoreCase(trimmed, "true"))
+    return AttributeValue::Null();
   const absl::StatusOr<model::Item> holder =
       model::ItemFromPlainJson(absl::StrCat("{\"v\":", cell, "}"));
   if (holder.ok() && holder->size() == 1) {
@@ -62,12 +63,18 @@ absl::StatusOr<AttributeValue> ValueOfCell(const std::string& cell, AttributeTyp
 }
 
 std::optional<AttributeValue> ValueOfBareCell(const std::string& cell) {
-  if (cell == "true" || cell == "false") return AttributeValue::Bool(cell == "true");
+  if (absl::EqualsIgnoreCase(cell, "true")) return AttributeValue::Bool(true);
+  if (absl::EqualsIgnoreCase(cell, "false")) return AttributeValue::Bool(false);
   const bool is_binary = absl::StartsWith(cell, kBinaryCellPrefix);
   absl::StatusOr<AttributeValue> value =
       ValueOfCell(cell, is_binary ? AttributeType::kBinary : AttributeType::kNumber);
-  // A row that was added by hand may have a code such as 007.
-  if (!value.ok() || (!is_binary && value->number().ToString() != cell)) return std::nullopt;
+  if (!value.ok()) return std::nullopt;
+  // A row that was edited by hand may have a price such as 12.50, or a code such as 007.
+  absl::string_view digits = cell;
+  while (absl::StrContains(digits, '.') && absl::ConsumeSuffix(&digits, "0")) {
+  }
+  if (!is_binary && value->number().ToString() != absl::StripSuffix(digits, "."))
+    return std::nullopt;
   return *std::move(value);
 }
 

@@ -12,7 +12,7 @@ namespace ringleader::records {
 // Precedes the Base64 text of a binary value. It is optional in a column of that type.
 inline constexpr absl::string_view kBinaryCellPrefix = "base64:";
 
-// Reads a cell that an export has written without quotes: a number, a boolean or a binary value.
+// Reads a cell without quotes in a quoted export: a number, a boolean or a binary value.
 std::optional<model::AttributeValue> ValueOfBareCell(const std::string& cell);
 
 // Reads a cell of the type. Lists, maps and sets are plain JSON.

@@ -22,7 +22,7 @@ constexpr auto kOtherFormats = std::to_array<std::pair<absl::string_view, absl::
     {"PK\x03\x04", "it is a ZIP archive or an Excel workbook; unpack it, or save it as CSV"},
     {"\xd0\xcf\x11\xe0", "it is an Excel workbook; save it as CSV"},
     {"BZh", "it is compressed with bzip2; decompress it first"},
-    {"\xfd\x37zXZ", "it is compressed with xz; decompress it first"},
+    {"\xfd\x37zX", "it is compressed with xz; decompress it first"},
     {"PAR1", "it is a Parquet file; convert it to JSON or CSV"},
     {"\xe0\x01", "it is binary Ion; convert it to Ion text"},
     {"```", "it begins with a Markdown code fence; remove the first and the last line"},
@@ -30,13 +30,24 @@ constexpr auto kOtherFormats = std::to_array<std::pair<absl::string_view, absl::
     {"<", "it is XML or HTML; convert it to JSON or CSV"},
 });
 
+// Returns OK unless a file that begins with `start` has one of those formats.
+absl::Status CheckNoOtherFormat(absl::string_view start) {
+  const auto* other = std::ranges::find_if(
+      kOtherFormats, [start](const auto& format) { return absl::StartsWith(start, format.first); });
+  if (other == kOtherFormats.end()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("the format is not known: ", other->second));
+}
+
+// No encoding would help with a file of another format.
+absl::Status ErrorOfText(const TextInput& text) {
+  if (absl::IsInvalidArgument(text.status())) RETURN_IF_ERROR(CheckNoOtherFormat(text.head()));
+  return text.status();
+}
+
 absl::Status UnknownFormat(TextInput& text, const ReadOptions& options) {
-  const auto* other = std::ranges::find_if(kOtherFormats, [&text](const auto& format) {
-    return absl::StartsWith(text.text(), format.first);
-  });
-  const std::string why =
-      other != kOtherFormats.end() ? std::string(other->second) : WhyNoCsvHeader(text, options);
-  RETURN_IF_ERROR(text.status());
+  RETURN_IF_ERROR(CheckNoOtherFormat(text.text()));
+  const std::string why = WhyNoCsvHeader(text, options);
+  RETURN_IF_ERROR(ErrorOfText(text));
   return absl::InvalidArgumentError("the format is not known: " + why);
 }
 
@@ -91,10 +102,11 @@ class DuplicateReportingReader : public RecordReader {
     const Seen& first = seen_.emplace(hash(key), current).first->second;
     if (first.item_hash == current.item_hash) return;
     has_warned_ = true;
-    options_.warn(record.line,
-                  absl::StrCat("the item has the same key as one at line ", first.line,
-                               ", and the table keeps one item for each key. Check that the table "
-                               "has the right key and sort key"));
+    options_.warn(
+        record.line,
+        absl::StrCat("the item has the same key as one at line ", first.line,
+                     ", and the table keeps the last item of each key. Check that the table "
+                     "has the right key and sort key"));
   }
 
   const std::unique_ptr<RecordReader> reader_;
@@ -111,13 +123,14 @@ absl::StatusOr<std::unique_ptr<RecordReader>> OpenText(TextInput text, ReadOptio
   if (StartsWorkbenchModel(text, options)) return NewWorkbenchReader(std::move(text), options);
   if (StartsJsonDocument(text, options))
     return NewJsonDocumentReader(std::move(text), std::move(options));
-  if (text.text()[0] != '{' && TakeCsvHeader(text, options))
-    return NewCsvReader(std::move(text), std::move(options));
+  std::optional<CsvHeader> header;
+  if (text.text()[0] != '{') header = TakeCsvHeader(text, options);
+  if (header.has_value()) return NewCsvReader(std::move(text), *header, std::move(options));
   if (options.expects_ion && JsonMembers(text.text()).empty())
     return NewIonReader(std::move(text), std::move(options));
   if (HasJsonLines(text, options)) return NewJsonLinesReader(std::move(text), std::move(options));
-  if (SkipCsvTitle(text, options) && TakeCsvHeader(text, options))
-    return NewCsvReader(std::move(text), std::move(options));
+  if (SkipCsvTitle(text, options)) header = TakeCsvHeader(text, options);
+  if (header.has_value()) return NewCsvReader(std::move(text), *header, std::move(options));
   return UnknownFormat(text, options);
 }
 
@@ -140,14 +153,16 @@ void ReadOptions::UseKeysOf(const model::TableSchema& schema) {
 }
 
 absl::StatusOr<std::unique_ptr<RecordReader>> OpenRecords(ReadBytes input, ReadOptions options) {
-  TextInput text(std::move(input));
+  TextInput text(std::move(input), options.encoding);
   for (uint32_t i = 0; i < options.skipped_lines; ++i) text.SkipLine();
   const bool has_columns = !options.csv_header.empty();
   const bool has_text = has_columns ? !text.text().empty() || text.Fill() : text.SkipSpace();
   const bool requires_records = options.requires_records && (has_text || options.skipped_lines > 0);
   std::unique_ptr<RecordReader> reader;
+  if (!has_text) RETURN_IF_ERROR(ErrorOfText(text));
   if (has_columns) {
-    reader = NewCsvReader(std::move(text), options);
+    const CsvHeader header = GivenCsvHeader(text, options);
+    reader = NewCsvReader(std::move(text), header, options);
   } else if (!has_text) {
     reader = NewJsonLinesReader(std::move(text), options);
   } else {
@@ -157,6 +172,12 @@ absl::StatusOr<std::unique_ptr<RecordReader>> OpenRecords(ReadBytes input, ReadO
     reader = std::make_unique<DuplicateReportingReader>(std::move(reader), std::move(options));
   if (requires_records) return std::make_unique<NonEmptyReader>(std::move(reader));
   return reader;
+}
+
+absl::Status CheckIsText(ReadBytes input, const std::string& encoding) {
+  TextInput text(std::move(input), encoding);
+  while (text.Fill()) text.Skip(text.text().size());
+  return absl::IsInvalidArgument(text.status()) ? ErrorOfText(text) : absl::OkStatus();
 }
 
 }  // namespace ringleader::records

@@ -40,7 +40,10 @@ struct ReadOptions {
   bool reports_duplicates = false;    // warns if a record repeats the key of one near the start
   bool expects_ion = false;           // the text is Ion unless it is JSON or CSV
   std::string expiry_attribute = {};  // its CSV column holds numbers, unless it has another type
-  bool is_own_export = false;         // CsvCell wrote the cells; the form of the header sets it
+  std::string encoding = "UTF-8";
+  // A CSV cell such as '+1 in a column without a stated type breaks its record, because its
+  // apostrophe may only guard it from a spreadsheet.
+  bool doubts_apostrophes = false;
 
   // Sets the names of the keys and of the expiry attribute, and the types of all key columns.
   void UseKeysOf(const model::TableSchema& schema);
@@ -62,6 +65,10 @@ class RecordReader {
 
 // Reads the beginning of the file. Returns INVALID_ARGUMENT if it has no known format.
 absl::StatusOr<std::unique_ptr<RecordReader>> OpenRecords(ReadBytes input, ReadOptions options);
+
+// Reads the whole file, and returns INVALID_ARGUMENT if it is not text in `encoding`. It leaves
+// other errors to OpenRecords, which returns the records before them.
+absl::Status CheckIsText(ReadBytes input, const std::string& encoding);
 
 }  // namespace ringleader::records
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "common/base/status.h"
 #include "common/env/text_file.h"
@@ -16,19 +17,19 @@ namespace {
 
 constexpr size_t kHeadBytes = 4;
 
-ReadBytes Decoded(absl::string_view head, ReadBytes input) {
-  const char* const encoding = Utf16EncodingOf(head);
-  if (encoding == nullptr) return input;
-  return [input = std::move(input), encoding,
-          rest = std::string()]() mutable -> absl::StatusOr<std::string> {
-    for (;;) {
+ReadBytes Decoded(const std::string& encoding, ReadBytes input) {
+  return [input = std::move(input), decoder = TextDecoder(encoding),
+          has_ended = false]() mutable -> absl::StatusOr<std::string> {
+    while (decoder.status().ok() && !has_ended) {
       ASSIGN_OR_RETURN(const std::string bytes, input());
-      if (bytes.empty() && !rest.empty())
-        return absl::DataLossError("the UTF-16 text is truncated");
-      rest += bytes;
-      ASSIGN_OR_RETURN(std::string text, ToUtf8(encoding, rest));
-      if (!text.empty() || bytes.empty()) return text;
+      has_ended = bytes.empty();
+      if (std::string text = decoder.Decode(bytes); !text.empty()) return text;
     }
+    if (decoder.status().ok()) return std::string();
+    return absl::InvalidArgumentError(
+        absl::StrCat(decoder.status().message(),
+                     "; save the file as UTF-8, or name its encoding with `ringctl import "
+                     "--encoding NAME`, such as utf-16, windows-1252 or cp932"));
   };
 }
 
@@ -39,14 +40,16 @@ class LineEndConverter {
   explicit LineEndConverter(ReadBytes input) : input_(std::move(input)) {}
 
   absl::StatusOr<std::string> operator()() {
+    RETURN_IF_ERROR(failure_);
     ASSIGN_OR_RETURN(std::string text, input_());
     if (converts_ == false) return text;
     // The next byte shows whether a carriage return stands alone.
     for (size_t size = 0;
          text.size() > size && text.back() == '\r' && text.size() < kRunBytesMax;) {
       size = text.size();
-      ASSIGN_OR_RETURN(const std::string more, input_());
-      text += more;
+      const absl::StatusOr<std::string> more = input_();
+      failure_ = more.status();
+      text += more.value_or("");
     }
     const size_t end = text.find_first_of("\r\n");
     if (!converts_.has_value() && end != std::string::npos) {
@@ -61,15 +64,16 @@ class LineEndConverter {
 
   ReadBytes input_;
   std::optional<bool> converts_;
+  absl::Status failure_;  // follows the text that was read before it
 };
 
 }  // namespace
 
-TextInput::TextInput(ReadBytes input) : input_(std::move(input)) {
-  std::string head = PeekHead();
-  input_ = Decompressed(head, std::move(input_));
-  head = PeekHead();
-  input_ = LineEndConverter(Decoded(head, std::move(input_)));
+TextInput::TextInput(ReadBytes input, const std::string& encoding) : input_(std::move(input)) {
+  head_ = PeekHead();
+  input_ = Decompressed(head_, std::move(input_));
+  head_ = PeekHead();
+  input_ = LineEndConverter(Decoded(encoding, std::move(input_)));
   has_byte_order_mark_ = absl::StartsWith(PeekHead(), kUtf8Mark);
   if (has_byte_order_mark_ && Fill()) Skip(kUtf8Mark.size());
 }

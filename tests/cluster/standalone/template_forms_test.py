@@ -45,7 +45,7 @@ class TemplateFormsTest(unittest.TestCase):
         (cls.folder / ".env").write_text('export SHOP_TABLE="from-dotenv" # a comment\n')
 
     def apply(self, text, *parameters):
-        (self.folder / "file").write_text(text)
+        (self.folder / "file").write_text(text, errors="surrogateescape")
         return self.one.ringctl("--output", "json", "table", "apply", f"{self.folder}/file",
                                 *(f"--parameter={each}" for each in parameters))
 
@@ -174,6 +174,7 @@ class TemplateFormsTest(unittest.TestCase):
                             "AllowedValues are one, two": parameter % "AllowedValues: [one, two]",
                             "line 2 is indented with a tab": named("wrong").replace("  ", "\t"),
                             "line 3 has a no-break space": named("wrong").replace(": ", ":\xa0"),
+                            "line 2 is not UTF-8 text; save": "# orders\n# \udccc\udcee\n" + named("wrong"),
                             "line 1 is a // comment": '// orders\n{"TableName": "wrong"}',
                             "Markdown code fence": f"```yaml\n{named('wrong')}```",
                             "second YAML document": named("wrong") + "---\n" + named("more"),

@@ -67,7 +67,7 @@ class TemplatesTest(unittest.TestCase):
 
     def test_tables_and_items_exist_at_the_first_request_and_are_seeded_once(self):
         model = self.file("model.json", json.dumps(MODEL), "utf-8-sig")
-        templates = [self.file("sam.yaml", SAM.replace("\n", "\r\n"), "utf-16"), model,
+        templates = [self.file("sam.yaml", SAM.replace("\n", "\r\n"), "utf-8-sig"), model,
                      self.file("cdk.json", json.dumps(CDK, indent="\t"))]
         options = ("--data", f"{self.folder}/data", "--tables", ",".join(templates), "--parameters", "Stage=test",
                    "--seed", f"threads={model},orders-test=" + self.file("orders.csv", "id,state\no-1,new\n"))

@@ -1,14 +1,13 @@
 """Protects the formats of `ringctl import` and `export` (docs/operations/import-export.md)."""
 
-import csv
 import gzip
-import io
 import itertools
 import json
 import os
 import subprocess
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -49,11 +48,9 @@ FILES = {
     "indented objects": (b"\n".join(map(indented, ITEMS)), ITEMS),
     "pipeline": (b'{"id":{"s":"a"},"sizes":{"l":[{"n":"1"},{"bOOL":true}]}}', [{"id": "a", "sizes": [1, True]}]),
     "byte order mark": (b"\xef\xbb\xbf" + lines(ITEMS), ITEMS),
-    "UTF-16": (lines(ITEMS).decode().encode("utf-16"), ITEMS),
-    "compressed UTF-16 without a mark": (gzip.compress(lines(ITEMS).decode().encode("utf-16-be")), ITEMS),
     "csv": (b'"id","price"\r\n"kettle","24.5"\r\n\r\n,\r\nteapot,9', TEXTS),
     "tabs": (b"price\tid\n24.5\tkettle\n9\tteapot\n", TEXTS),
-    "Excel": (b'sep=;\r\nid;note;none\r\nk\xfcche;"a ""b"";\nc";\r\n', [{"id": "küche", "note": 'a "b";\nc'}]),
+    "Excel": (b'sep=;\r\nid;note;none\r\nk\xc3\xbcche;"a ""b"";\nc";\r\n', [{"id": "küche", "note": 'a "b";\nc'}]),
     "an item that resembles an envelope": (b'{"Items":[{"a":1}],"id":"a"}', [{"id": "a", "Items": [{"a": 1}]}]),
     "empty": (b"", []),
     "compressed and empty": (gzip.compress(b""), []),
@@ -64,7 +61,8 @@ FILES = {
     "a title": (b"Prices,\n\nid,price\nkettle,24.5\nteapot,9\n", TEXTS),
     "a title with a comma": (b"Prices, May\r\n\r\nid,price\r\nkettle,24.5\r\nteapot,9\r\n", TEXTS),
     "pandas": (b",id,price\n0,kettle,24.5\n1,teapot,9\n", TEXTS),
-    "an apostrophe of another program": (b'"id"\n"\'+1"\n', [{"id": "'+1"}]),
+    "an apostrophe of another program": (b'"id (S)"\n"\'+1"\n', [{"id": "'+1"}]),
+    "a line break in the header": (b'id,"net\nprice"\nkettle,9\n', [{"id": "kettle", "net\nprice": "9"}]),
     "a key in capitals": (b"ID,price\nkettle,24.5\nteapot,9\n", TEXTS),
     "padded": (b'price, id\n24.5, kettle \n9, "teapot"\n', TEXTS),
     "typed header": (b'"id (S)","n (N)","m (M)","s (SS)"\na,1.5,"{""b"":{""N"":""2""}}","[""x""]"\n',
@@ -277,36 +275,53 @@ class ImportTest(unittest.TestCase):
         self.cluster.ringctl("import", copy, path)
         self.assertEqual(self.items(copy), ITEMS)
 
-    def test_a_csv_export_has_all_attributes_and_no_formulas(self) -> None:
-        table = self.table()
-        items = [{"id": "=1+1", "debt": -5}, {"id": "b", "@note": ' +"x",\ny', "list": [1, "a"]}]
-        self.cluster.ringctl("import", table, self.file(lines(items)))
-        text = self.cluster.ringctl("export", table, "--format", "csv").stdout.removeprefix("\ufeff")
-        header, *rows = csv.reader(io.StringIO(text))
-        self.assertEqual(header, ["id", "'@note", "debt", "list"])
-        self.assertCountEqual(rows, [["'=1+1", "", "-5", ""], ["b", '\' +"x",\ny', "", '[1,"a"]']])
+    def test_a_file_name_chooses_the_format_of_an_export(self) -> None:
+        table, folder = self.table(), Path(self.cluster.directory)
+        self.cluster.ringctl("put", table, '{"id": "a"}')
+        as_csv, as_json = b'\xef\xbb\xbf"id:S"\r\n"a"\r\n', b'{"id":"a"}\n'
+        for words, expected in (("a.csv", as_csv), ("A.CSV.GZ", as_csv), ("a.json.gz", as_json), ("a.bak", as_json),
+                                ("a.csv --format json", as_json), ("a.txt --format csv", as_csv)):
+            name, *options = words.split()
+            self.cluster.ringctl("export", table, str(folder / name), *options)
+            content = (folder / name).read_bytes()
+            self.assertEqual(gzip.decompress(content) if name.lower().endswith(".gz") else content, expected, words)
+        for name in ("a.xlsx", "a.json.zst"):
+            refused = self.cluster.ringctl("export", table, str(folder / name), check=False)
+            self.assertEqual((refused.returncode, "cannot write" in refused.stderr, (folder / name).exists()),
+                             (1, True, False))
 
-    def test_a_csv_export_is_read_back_with_its_keys_and_expiry_times(self) -> None:
-        table, path = self.table(), f"{self.cluster.directory}/export.csv"
-        items = [{"id": key, "@note": "-", "ends": 9999999999} for key in ("+4712345", "'+4712345", "'a", " =1")]
-        self.cluster.ringctl("import", table, self.file(lines(items)))
-        self.cluster.ringctl("export", table, path, "--format", "csv")
-        self.cluster.ringctl("table", "create", "expiring", "--key", "id", "--expiry", "ends")
-        self.cluster.ringctl("import", "expiring", path)
-        self.assertCountEqual(self.items("expiring"), items)
+    def test_text_in_another_encoding_needs_its_name(self) -> None:
+        for encoding, city in (("windows-1251", "Москва"), ("cp932", "東京"), ("windows-1252", "Köln"),
+                               ("utf-16", "東京"), ("utf-16be", "Bern"), ("utf-16le", "Bern")):
+            rows = [{"id": str(number), "city": "Bern"} for number in range(20_000)] + [{"id": "last", "city": city}]
+            as_csv = "id,city\r\n" + "".join(f"{row['id']},{row['city']}\r\n" for row in rows)
+            as_json = json.dumps(rows[-1], ensure_ascii=False)
+            for text, line in ((as_csv, 20_002), (as_json, 1)) if city == "Москва" else ((as_json, 1),):
+                with self.subTest(encoding=encoding, line=line):
+                    table, path = self.table(), self.file(gzip.compress(text.encode(encoding)))
+                    refused = self.load(table, path)
+                    self.assertRegex(refused.stderr, f"{path}: line {line} is not UTF-8 text.*--encoding")
+                    self.assertEqual((refused.returncode, self.items(table)), (1, []))
+                    self.cluster.ringctl("import", table, path, "--encoding", encoding)
+                    self.assertEqual(self.items(table)[-1], rows[-1])
+        self.assertIn("no encoding 'klingon'", self.load(table, path, "--encoding", "klingon").stderr)
+        self.assertIn("line 2 is not ascii", self.load(table, self.file(b"id\n\xfc\n"), "--encoding", "ascii").stderr)
 
-    def test_a_csv_export_is_read_back_with_its_scalar_types(self) -> None:
-        table, copy, path = self.table(), self.table(), f"{self.cluster.directory}/types.csv"
-        values = [{"B": "ZGFyaw=="}, {"B": ""}, {"B": "+/8="}, {"B": "1234"}, {"S": "base64:ZGFyaw=="}, {"S": ""},
-                  {"S": "12"}, {"S": "true"}, {"S": "a\r\nb\r"}, {"N": "-12.5"}, {"BOOL": False}]
-        items = [{"id": {"S": str(number)}, "value": value} for number, value in enumerate(values)]
-        self.cluster.ringctl("import", table, self.file(lines(items)))
-        self.cluster.ringctl("export", table, path, "--format", "csv")
-        self.cluster.ringctl("import", copy, path)
-        exported = self.cluster.ringctl("export", copy, "--dynamodb-json").stdout
-        self.assertCountEqual(map(json.loads, exported.splitlines()), items)
-        resaved = self.cluster.ringctl("import", copy, self.file(b"id,value\n0,base64:ZGFyaw==\n"))
-        self.assertIn("`--type value:B` decodes it", resaved.stderr)
+    def test_the_last_record_of_a_key_wins_while_leadership_moves(self) -> None:
+        with Cluster(partitions=2) as cluster, ThreadPoolExecutor() as pool:
+            cluster.ringctl("table", "create", "versions", "--key", "id")
+            records = [{"id": str(key), "version": version} for block in range(0, 2000, 100) for version in range(20)
+                       for key in range(block, block + 100)]
+            path = self.file(lines(records))
+            importing = pool.submit(cluster.ringctl, "--timeout-ms", "60000", "import", "versions", path)
+            for node in itertools.cycle(cluster.node_addresses):
+                for row in cluster.partitions():
+                    cluster.ringctl("partition", "transfer", row["partition"], "--to", str(cluster.node_id(node)),
+                                    check=False)
+                if importing.done():
+                    break
+            self.assertIn("40000 items written", importing.result().stdout)
+            self.assertEqual([item["version"] for item in cluster.exported("versions")], [19] * 2000)
 
 
 if __name__ == "__main__":

@@ -193,67 +193,85 @@ TEST(ImportTest, AThrottledWriteIsRepeatedWhileOthersSucceed) {
   }
 }
 
-// A table of `partitions` partitions of two pages with two items each; those in `away` don't
-// answer.
+// Imports the lines into a table with the key "id". `answer` decides when and how a write ends.
+ImportCounts ImportKeyed(std::string text,
+                         std::function<void(const model::Item&, Callback<WriteResult>)> answer,
+                         std::function<void(const ImportCounts&)> before_record) {
+  const auto reader = records::OpenRecords([&text] { return std::exchange(text, {}); }, {});
+  ImportOptions options{.write = [&](const model::Item& item, bool /*deletes*/,
+                                     Callback<WriteResult> done) { answer(item, std::move(done)); },
+                        .report = [](absl::string_view /*message*/) {},
+                        .progress = std::move(before_record)};
+  options.schema.key.partition = {"id", model::AttributeType::kNumber};
+  ImportCounts counts;
+  EXPECT_TRUE(ImportRecords(*reader.value(), options, counts).ok());
+  return counts;
+}
+
+TEST(ImportTest, TheLastRecordOfAKeyIsWrittenLastAlsoAfterARepetition) {
+  // The first write is answered only after three more records of its key, and must be repeated.
+  for (const ErrorKind failure : {ErrorKind::kThrottled, ErrorKind::kUnknownOutcome}) {
+    std::vector<std::string> sent;
+    Callback<WriteResult> first;
+    int records = 0;
+    const ImportCounts counts = ImportKeyed(
+        R"({"id":1,"v":"a"} {"id":1.0,"v":"b"} {"id":2,"v":"x"} {"id":1,"v":"c"} {"id":3,"v":"y"})",
+        [&](const model::Item& item, Callback<WriteResult> done) {
+          sent.push_back(item.Find("v")->string());
+          sent.size() == 1 ? void(first = std::move(done)) : done(WriteResult());
+        },
+        [&](const ImportCounts&) {
+          if (++records == 5) first(MakeError(failure, "later"));
+        });
+    EXPECT_EQ(sent, (std::vector<std::string>{"a", "x", "a", "c", "y"}));
+    EXPECT_EQ(counts.written, 5u);
+  }
+}
+
+// A table whose partitions have two pages with two items each; those in `away` don't answer.
 class FakeTable {
  public:
-  explicit FakeTable(uint32_t partitions) : partitions_(partitions) {}
-
-  absl::StatusOr<QueryPage> Scan(const QueryOptions& options) {
-    EXPECT_EQ(options.segments, partitions_);
-    asked.emplace_back(options.segment, options.timeout);
-    const auto found = away.find(options.segment);
-    if (found != away.end() && (!options.start_key.empty() || !found->second)) {
-      return MakeError(ErrorKind::kUnavailable, "its leader is unknown");
+  PartitionPage Scan(const ScanPosition& from, std::chrono::milliseconds timeout) {
+    const auto [last_token, id] = *by_last_token.lower_bound(from.token);
+    timeouts.push_back(timeout);
+    PartitionPage page{id, last_token};
+    const bool is_second = !from.after.empty();
+    if (away.contains(id) && (is_second || !away[id])) {
+      page.status = MakeError(ErrorKind::kUnavailable, "its leader is unknown");
+      return page;
     }
-    QueryPage page;
-    const bool is_second = !options.start_key.empty();
-    for (const int item : {0, 1}) {
-      page.items.push_back(*ParseItem(
-          absl::StrCat(R"({"id": ")", options.segment, "-", 2 * is_second + item, R"("})")));
-    }
-    if (!is_second) page.last_key = page.items.back();
+    for (const int item : {0, 1})
+      page.items.push_back(
+          *ParseItem(absl::StrCat(R"({"id": ")", id, "-", 2 * is_second + item, R"("})")));
+    if (!is_second) page.next = {from.token, "key"};
     return page;
   }
 
-  std::map<uint32_t, bool> away;  // and whether its first page can be read all the same
-  std::vector<std::pair<uint32_t, std::chrono::milliseconds>> asked;
+  ExportResult Export(const std::function<void()>& each_page = [] {}) {
+    return ExportTable(
+        {}, std::bind_front(&FakeTable::Scan, this), [&](const std::vector<model::Item>& page) {
+          for (const model::Item& item : page)
+            EXPECT_TRUE(items.insert(ItemText(item, false)).second) << "written twice";
+          each_page();
+          return absl::OkStatus();
+        });
+  }
 
- private:
-  const uint32_t partitions_;
+  // Three of the four partitions lie within the first quarter of the ring.
+  std::map<model::Token, uint64_t> by_last_token = {{9, 1}, {99, 2}, {999, 3}, {UINT64_MAX, 4}};
+  std::map<uint64_t, bool> away;  // and whether its first page can be read all the same
+  std::vector<std::chrono::milliseconds> timeouts;
+  std::set<std::string> items;
 };
-
-ExportResult ExportFake(
-    FakeTable& table, uint32_t partitions, std::set<std::string>* items,
-    const std::function<void()>& each_page = [] {}) {
-  ExportOptions options;
-  for (uint32_t i = 0; i < partitions; ++i) options.partitions.push_back(absl::StrCat(i + 1));
-  return ExportTable(
-      options, [&](const QueryOptions& scan) { return table.Scan(scan); },
-      [&](const QueryPage& page, const ExportCounts&) {
-        for (const model::Item& item : page.items) {
-          EXPECT_TRUE(items->insert(ItemText(item, false)).second) << "written twice";
-        }
-        each_page();
-        return absl::OkStatus();
-      });
-}
 
 TEST(ExportTest, WritesWhatCanBeReadAndNamesTheRest) {
   // Protects a backup taken in bad times: one partition that is away costs its own items only, and
   // nobody takes what is there for the whole.
-  FakeTable table(4);
-  table.away = {{1, false}, {2, true}};
-  std::set<std::string> items;
-  const ExportResult result = ExportFake(table, 4, &items);
+  FakeTable table;
+  table.away = {{2, false}, {3, true}};
+  const ExportResult result = table.Export();
   EXPECT_TRUE(result.status.ok());
-  EXPECT_EQ(result.counts.items, 4u + 2 + 4);
-  EXPECT_EQ(items.size(), result.counts.items);
-  ASSERT_EQ(result.missing.size(), 2u);
-  EXPECT_EQ(result.missing[0].name, "2");
-  EXPECT_FALSE(result.missing[0].is_begun);
-  EXPECT_EQ(result.missing[1].name, "3");
-  EXPECT_TRUE(result.missing[1].is_begun);
+  EXPECT_EQ(table.items.size(), 4u + 2 + 4);
   EXPECT_EQ(MissingText(result, 4),
             "2 of 4 partitions could not be read: 2, 3 (partly exported). Last error: its "
             "leader is unknown");
@@ -261,31 +279,41 @@ TEST(ExportTest, WritesWhatCanBeReadAndNamesTheRest) {
 
 TEST(ExportTest, WhatWasAwayIsAskedAgainAtTheEndAndGoesOnWhereItWas) {
   // Protects the export from a leader's change in the middle of it: nothing missing, nothing twice.
-  FakeTable table(3);
-  table.away = {{0, false}, {1, true}};
-  std::set<std::string> items;
-  const ExportResult result = ExportFake(table, 3, &items, [&] {
-    if (items.size() == 2 + 4) table.away.clear();  // the third partition is read
+  FakeTable table;
+  table.away = {{1, false}, {2, true}};
+  const ExportResult result = table.Export([&] {
+    if (table.items.size() == 2 + 4 + 4) table.away.clear();  // the last partition is read
   });
   EXPECT_TRUE(result.status.ok());
   EXPECT_TRUE(result.missing.empty());
-  EXPECT_EQ(items.size(), 12u);
-  EXPECT_EQ(table.asked.front().second, ExportOptions().brief_timeout);
-  EXPECT_EQ(table.asked.back().second, ExportOptions().timeout);
+  EXPECT_EQ(table.items.size(), 16u);
+  EXPECT_EQ(table.timeouts.front(), ExportOptions().brief_timeout);
+  EXPECT_EQ(table.timeouts.back(), ExportOptions().timeout);
+}
+
+TEST(ExportTest, APartitionThatHasSplitMeanwhileLosesOnlyItsUnavailableChild) {
+  FakeTable table;
+  table.away = {{3, false}, {5, false}};
+  const ExportResult result = table.Export([&] {
+    if (table.items.size() < 12) return;
+    table.by_last_token[499] = 5;
+    table.by_last_token[999] = 6;
+  });
+  ASSERT_EQ(result.missing.size(), 1u);
+  EXPECT_EQ(result.missing[0].id, 5u);
+  EXPECT_EQ(table.items.size(), 16u);
 }
 
 TEST(ExportTest, AnErrorThatNoPartitionWouldSpareEndsItAtOnce) {
   // Protects: a wrong table's name is said once, and at once.
   int asked = 0;
-  ExportOptions options;
-  options.partitions = {"1", "2", "3"};
   const ExportResult result = ExportTable(
-      options,
-      [&](const QueryOptions&) -> absl::StatusOr<QueryPage> {
+      {},
+      [&](const ScanPosition&, std::chrono::milliseconds) {
         ++asked;
-        return MakeError(ErrorKind::kTableNotFound, "no such table");
+        return PartitionPage{1, 9, MakeError(ErrorKind::kTableNotFound, "no such table")};
       },
-      [](const QueryPage&, const ExportCounts&) { return absl::OkStatus(); });
+      [](const std::vector<model::Item>&) { return absl::OkStatus(); });
   EXPECT_EQ(KindOf(result.status), ErrorKind::kTableNotFound);
   EXPECT_EQ(asked, 1);
 }

@@ -89,14 +89,11 @@ TEST_F(OptionsTest, WhatIsWrongInTheFileIsNamedWithItsLine) {
 }
 
 TEST_F(OptionsTest, AFileAsPeopleSaveItGivesTheValuesOfTheCleanFile) {
-  std::string utf16 = "\xff\xfe";
-  for (const char letter : std::string("data = /a b\r\ninsecure = 0\r\n")) utf16 += {letter, '\0'};
   for (const std::string& text : std::vector<std::string>{
            "data = \"/a b\" # it's here\ninsecure = 'false'",
            "# note\rdata = /a b\rinsecure = FALSE\r",
            "\ufeffdata\u00a0=\u00a0/a b\u200b\ninsecure = No\u00a0",
-           "; note\ndata = /a b ; note\ninsecure=off", "data = \u201c/a b\u201d\ninsecure = 0",
-           "data =\xa0\x93/a b\x94\ninsecure = 0", utf16}) {
+           "; note\ndata = /a b ; note\ninsecure=off", "data = \u201c/a b\u201d\ninsecure = 0"}) {
     data_.clear();
     insecure_ = true;
     EXPECT_EQ(Parse({"--config", ConfigFile(text).c_str()}), absl::OkStatus()) << text;
@@ -107,6 +104,18 @@ TEST_F(OptionsTest, AFileAsPeopleSaveItGivesTheValuesOfTheCleanFile) {
             absl::OkStatus());
   EXPECT_EQ(data_, "/a#b");
   EXPECT_THAT(peers_, ElementsAre("[::1]:7"));
+}
+
+TEST_F(OptionsTest, AFileThatIsNotUtf8IsRefusedWithItsLine) {
+  std::string utf16;
+  for (const char letter : std::string("data = /a\r\n")) utf16 += {letter, '\0'};
+  for (const auto& [text, line] : {std::pair<std::string, int>("# note\r\ndata = /\xcc\xee", 2),
+                                   {"\r\rdata = /\xe2\x82", 3},
+                                   {utf16, 1},
+                                   {"\xff\xfe" + utf16, 1}}) {
+    EXPECT_THAT(std::string(Parse({"--config", ConfigFile(text).c_str()}).message()),
+                HasSubstr(".conf: line " + std::to_string(line) + " is not UTF-8 text; save"));
+  }
 }
 
 TEST_F(OptionsTest, AnUnclearValueOrFileIsRefused) {

@@ -75,7 +75,7 @@ TEST(PowerCutTest, AnExportIsOldOrNew) {
   using enum ctl::ExportFormat;
   for (const ctl::ExportFormat format : {kJson, kDynamoDbJson, kDynamoDbExport, kCsv}) {
     const Writer write = [format](FileSystem& disk) {
-      ctl::ExportFile file(disk, std::string(kPath), format, {"id"});
+      ctl::ExportFile file(disk, std::string(kPath), format, {{.name = "id"}});
       for (int page = 0; page < 3; ++page) {
         model::Item item;
         item.Set("id", model::AttributeValue::String(absl::StrCat(page, std::string(3000, 'x'))));
