@@ -136,6 +136,7 @@ int Run(int argc, char** argv) {
   if (const absl::Status valid = CleanAddresses(context.coordinators); !valid.ok()) {
     return Fail(2, context.is_json(), "usage", "--coordinators: " + std::string(valid.message()));
   }
+  context.names_cluster = app.count("--coordinators") > 0;
   const auto identity = client::OpenCertificates(context.needs_cluster ? context.certificates : "");
   if (!identity.ok()) {
     return Fail(2, context.is_json(), "usage",

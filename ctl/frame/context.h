@@ -18,6 +18,7 @@ namespace ringleader::ctl {
 
 struct Context {
   std::vector<std::string> coordinators = {"127.0.0.1:7000"};
+  bool names_cluster = false;  // the user has given `coordinators`
   std::string route = "auto";
   int64_t timeout_ms = 10000;
   std::string output = "table";

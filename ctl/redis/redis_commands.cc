@@ -9,19 +9,23 @@
 #include <iostream>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/env/file_replacement.h"
+#include "ctl/frame/interruption.h"
 #include "ctl/frame/progress_bar.h"
+#include "ctl/redis/gateway_link.h"
 #include "ctl/redis/redis_loader.h"
 #include "ctl/redis/server_reader.h"
+#include "ctl/redis/snapshot_keys.h"
 #include "redis/dump/rdb_streams.h"
 #include "redis/dump/rdb_values.h"
 #include "ringleader/error.h"
 
 namespace ringleader::ctl {
 namespace {
+
+constexpr size_t kRdbChunkBytes = 256 << 10;
 
 struct RedisArguments {
   std::string file;
@@ -30,32 +34,11 @@ struct RedisArguments {
   std::string source_authority;
   bool replaces = false;
   bool has_short_lengths = false;
+  bool reads_key_by_key = false;
 };
 
 absl::Status RedisFileError(const std::string& path, absl::string_view cause) {
   return MakeError(ErrorKind::kValidation, absl::StrCat(path, ": ", cause));
-}
-
-absl::StatusOr<RedisLink> OpenRedisGateway(const Context& context,
-                                           const RedisArguments& arguments) {
-  const bool is_secured = !context.certificates.empty();
-  const std::string local = is_secured ? "rediss://127.0.0.1" : "redis://127.0.0.1";
-  ASSIGN_OR_RETURN(RedisEndpoint endpoint,
-                   ParseRedisUrl(arguments.gateway.empty() ? local : arguments.gateway));
-  if (is_secured) endpoint.authority_file = context.certificates + "/ca.pem";
-  if (endpoint.has_tls && endpoint.password.empty() && context.credentials != nullptr) {
-    const Credentials keys = context.credentials();
-    endpoint.user = keys.access_key_id;
-    endpoint.password = absl::StrCat(keys.secret_access_key, keys.session_token.empty() ? "" : ":",
-                                     keys.session_token);
-  }
-  ASSIGN_OR_RETURN(RedisLink link, RedisLink::Open(endpoint));
-  // During a migration, the default port may well be that of the old Redis.
-  ASSIGN_OR_RETURN(const RedisReply info, link.Call({"INFO", "server"}));
-  if (absl::StrContains(info.text, "server_name:ringleader")) return link;
-  return MakeError(ErrorKind::kValidation,
-                   absl::StrCat(endpoint.address,
-                                " is not a Redis port of Ringleader; name one with --gateway"));
 }
 
 absl::Status ImportRedisFile(const Context& context, const RedisArguments& arguments) {
@@ -75,7 +58,7 @@ absl::Status ImportRedisFile(const Context& context, const RedisArguments& argum
   const absl::Status intact =
       redis::ReadRdbFile(bytes, [](const redis::RdbEntry&, size_t) { return absl::OkStatus(); });
   if (!intact.ok()) return RedisFileError(path, intact.message());
-  ASSIGN_OR_RETURN(RedisLink gateway, OpenRedisGateway(context, arguments));
+  ASSIGN_OR_RETURN(RedisLink gateway, OpenRedisGateway(context, arguments.gateway));
   RedisReport report;
   RedisLoader loader(gateway, report, arguments.replaces);
   ProgressBar progress(size);
@@ -88,11 +71,11 @@ absl::Status ImportRedisFile(const Context& context, const RedisArguments& argum
   return report.Finish(context.is_json());
 }
 
-absl::Status ReadWithProgress(RedisLink& link, RedisReport& report,
+absl::Status ReadWithProgress(decltype(ReadRedisServer)* read, RedisLink& link, RedisReport& report,
                               absl::FunctionRef<absl::Status(redis::RdbEntry)> write) {
   ProgressBar progress;
   uint64_t bytes = 0;
-  return ReadRedisServer(link, report, [&](redis::RdbEntry entry) {
+  return read(link, report, [&](redis::RdbEntry entry) {
     progress.Show(report.keys(), bytes += entry.key.size() + entry.data.size());
     return write(std::move(entry));
   });
@@ -102,14 +85,22 @@ absl::Status CopyRedisServer(const Context& context, const RedisArguments& argum
   ASSIGN_OR_RETURN(RedisEndpoint endpoint, ParseRedisUrl(arguments.source));
   endpoint.authority_file = arguments.source_authority;
   ASSIGN_OR_RETURN(RedisLink source, RedisLink::Open(endpoint));
-  ASSIGN_OR_RETURN(RedisLink gateway, OpenRedisGateway(context, arguments));
+  ASSIGN_OR_RETURN(RedisLink gateway, OpenRedisGateway(context, arguments.gateway));
   RedisReport report;
   RedisLoader loader(gateway, report, arguments.replaces);
-  absl::Status status = ReadWithProgress(
-      source, report, [&loader](redis::RdbEntry entry) { return loader.Add(std::move(entry)); });
+  ASSIGN_OR_RETURN(const WriteCount before, CountWrites(source));
+  absl::Status status =
+      ReadWithProgress(ReadRedisServer, source, report,
+                       [&loader](redis::RdbEntry entry) { return loader.Add(std::move(entry)); });
   status.Update(loader.Flush());
   RETURN_IF_ERROR(status);
-  return report.Finish(context.is_json());
+  ASSIGN_OR_RETURN(const WriteCount after, CountWrites(source));
+  RETURN_IF_ERROR(report.Finish(context.is_json()));
+  if (!after.Follows(before)) return absl::OkStatus();
+  return MakeError(ErrorKind::kConflict,
+                   "the source was written to during the copy, so keys may be missing or outdated. "
+                   "Stop its writers, run FLUSHALL here and copy again; or import the file of "
+                   "`redis-cli --rdb`, which holds one moment");
 }
 
 // No form of such a stream suits all servers (redis/format.md).
@@ -137,28 +128,33 @@ void WarnOfExpiringFields(const redis::RdbEntry& entry) {
          "run HPERSIST on its fields and export again\n";
 }
 
-absl::Status WriteRedisFile(RedisLink& gateway, RedisReport& report, const std::string& path,
-                            bool has_short_lengths) {
+absl::Status WriteRedisFile(RedisLink& gateway, RedisReport& report,
+                            const RedisArguments& arguments) {
   ASSIGN_OR_RETURN(const auto file,
-                   FileReplacement::Begin(PosixFileSystem(), path, Readers::kAnyone));
+                   FileReplacement::Begin(PosixFileSystem(), arguments.file, Readers::kAnyone));
   redis::RdbFileWriter writer;
-  RETURN_IF_ERROR(file->Append(writer.Begin()));
-  RETURN_IF_ERROR(ReadWithProgress(gateway, report, [&](redis::RdbEntry entry) {
-    ChooseLengths(has_short_lengths, entry);
+  std::string bytes = writer.Begin();
+  const auto read = arguments.reads_key_by_key ? ReadRedisServer : ReadRedisSnapshot;
+  const auto write = [&](redis::RdbEntry entry) {
+    RETURN_IF_ERROR(Interruption::Check());
+    ChooseLengths(arguments.has_short_lengths, entry);
     WarnOfExpiringFields(entry);
     report.Moved(entry);
-    return file->Append(writer.Add(entry));
-  }));
-  RETURN_IF_ERROR(file->Append(writer.End()));
+    bytes += writer.Add(entry);
+    return bytes.size() < kRdbChunkBytes ? absl::OkStatus()
+                                         : file->Append(std::exchange(bytes, {}));
+  };
+  RETURN_IF_ERROR(ReadWithProgress(read, gateway, report, write));
+  RETURN_IF_ERROR(file->Append(bytes + writer.End()));
   return file->Commit();
 }
 
 // An earlier export stays until the new one is complete.
 absl::Status ExportRedisFile(const Context& context, const RedisArguments& arguments) {
-  ASSIGN_OR_RETURN(RedisLink gateway, OpenRedisGateway(context, arguments));
+  ASSIGN_OR_RETURN(RedisLink gateway, OpenRedisGateway(context, arguments.gateway));
   RedisReport report;
-  const absl::Status status =
-      WriteRedisFile(gateway, report, arguments.file, arguments.has_short_lengths);
+  const Interruption interruption;
+  const absl::Status status = WriteRedisFile(gateway, report, arguments);
   if (status.ok()) return report.Finish(context.is_json());
   return KindOf(status) == ErrorKind::kInternal ? RedisFileError(arguments.file, status.message())
                                                 : status;
@@ -185,11 +181,15 @@ void AddRedisCommands(CLI::App& app, Context& context) {
   };
   CLI::App* const load = add("import", "Load an RDB file of Redis or Valkey", ImportRedisFile);
   load->add_option("file", arguments->file, "The RDB file")->required();
-  CLI::App* const save =
-      add("export", "Write all keys and functions to an RDB file for Redis 7", ExportRedisFile);
+  CLI::App* const save = add(
+      "export", "Write all keys as of one moment, and the functions, to an RDB file for Redis 7",
+      ExportRedisFile);
   save->add_option("file", arguments->file, "The RDB file")->required();
   save->add_flag("--short-lengths", arguments->has_short_lengths,
                  "Write streams for Redis 8.8, Valkey 9.1 and later");
+  save->add_flag(
+      "--key-by-key", arguments->reads_key_by_key,
+      "Read with SCAN and DUMP, which needs no coordinator. The keys are not of one moment");
   CLI::App* const copy =
       add("copy", "Copy all keys and functions from a running Redis server", CopyRedisServer);
   copy->add_option("--from", arguments->source,

@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/environment.h"
 #include "common/base/status.h"
@@ -80,6 +81,14 @@ const RedisReply& RedisReply::Named(absl::string_view name) const {
   size_t at = 0;
   while (at < elements.size() && elements[at].text != name) at += 2;
   return At(at + 1);
+}
+
+std::string InfoValue(absl::string_view info, absl::string_view name) {
+  for (absl::string_view line : absl::StrSplit(info, '\n')) {
+    if (absl::ConsumePrefix(&line, name) && absl::ConsumePrefix(&line, ":"))
+      return std::string(absl::StripSuffix(line, "\r"));
+  }
+  return "";
 }
 
 absl::Status RedisLink::Failure(absl::string_view cause) const {

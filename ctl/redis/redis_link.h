@@ -36,6 +36,9 @@ struct RedisReply {
   const RedisReply& Named(absl::string_view name) const;
 };
 
+// Returns the value of a field in the reply to INFO, or an empty string.
+std::string InfoValue(absl::string_view info, absl::string_view name);
+
 class RedisLink {
  public:
   static absl::StatusOr<RedisLink> Open(const RedisEndpoint& endpoint);

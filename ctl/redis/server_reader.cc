@@ -129,6 +129,18 @@ absl::Status CheckHasAllSlots(RedisLink& link) {
 
 }  // namespace
 
+absl::Status ReadRedisLibraries(RedisLink& link, RedisReport& report,
+                                absl::FunctionRef<absl::Status(redis::RdbEntry)> visit) {
+  return ServerReader{link, report, visit}.ReadLibraries();
+}
+
+absl::StatusOr<WriteCount> CountWrites(RedisLink& link) {
+  ASSIGN_OR_RETURN(const std::vector<RedisReply> info,
+                   link.CallAll({redis::Arguments{"INFO", "persistence"}}));
+  return WriteCount{InfoValue(info[0].text, "rdb_changes_since_last_save"),
+                    InfoValue(info[0].text, "rdb_last_save_time")};
+}
+
 absl::Status ReadRedisServer(RedisLink& link, RedisReport& report,
                              absl::FunctionRef<absl::Status(redis::RdbEntry)> visit) {
   ASSIGN_OR_RETURN(const std::vector<RedisReply> facts,

@@ -154,6 +154,18 @@ class AccessTest(secured.SecuredTest):
         with open(path, "rb") as file:
             self.assertIn(b"exported-key", file.read())
 
+    def test_an_export_needs_only_the_right_to_read_all_keys(self) -> None:
+        self.connect(username=self.root.key_id, password=self.root.secret).set("exported-key", 1)
+        actions = ["ringleader:RedisRead", "ringleader:RedisScript"]
+        reader = self.create_user("reader", secured.allow(actions))
+        limited = self.create_user("limited", secured.allow(actions), secured.deny(
+            "*", Condition={"ForAnyValue:StringLike": {"ringleader:RedisKey": "exported-*"}}))
+        words = ("redis", "export", f"{self.cluster.directory}/read.rdb", "--gateway", f"rediss://127.0.0.1:{PORT}")
+        exported = self.ringctl(reader, *words)
+        self.assertEqual((exported.returncode, exported.stderr), (0, ""))
+        self.assertEqual(self.tls_wire(reader).call("RINGLEADER.SNAPSHOT", "ReadSnapshot", "")[0], "$")
+        self.assertRegex(self.ringctl(limited, *words).stderr, "RINGLEADER.SNAPSHOT: NOPERM")
+
     def test_the_right_to_configure_one_database_does_not_reach_the_clients_of_another(self) -> None:
         keys = self.create_user("tenant", secured.allow("*", f"arn:aws:ringleader::{secured.ACCOUNT}:redis/4"))
         tenant = self.connect(username=keys.key_id, password=keys.secret, db="4")

@@ -1,13 +1,18 @@
 """Data moves between redis-server and Ringleader unchanged."""
 
+import itertools
 import json
+import os
 import random
+import subprocess
 import tempfile
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import redis  # type: ignore[import]
-from redis_cluster import RedisCluster, RedisTest, await_true, free_port, redis_7_4, reference_server
+from redis_cluster import BIN, Cluster, RedisCluster, RedisTest, await_true, free_port, redis_7_4, reference_server
 
 LIBRARY = "#!lua name=moved\nredis.register_function('echo', function(keys, arguments) return arguments[1] end)"
 
@@ -83,6 +88,94 @@ class MigrationTest(RedisTest):
             self.assertEqual(stream_state(target, key), stream_state(self.source, key))
             self.assertEqual(target.xrevrange(key), self.source.xrevrange(key))
 
+    def blocked_export(self, while_blocked: Callable[[], None]) -> Any:
+        """Runs the function while an export waits for its pipe, and returns a redis-server that has loaded the file."""
+        target, _ = self.open_redis("exported.rdb")
+        os.mkfifo(self.folder / "pipe")
+        words = [f"{BIN}/ringctl", "redis", "export", self.folder / "pipe", "--gateway",
+                 f"redis://127.0.0.1:{self.cluster.ports[0]}"]
+        with subprocess.Popen(words, stdout=subprocess.DEVNULL) as export, open(self.folder / "pipe", "rb") as pipe:
+            start = pipe.read(1000)
+            while_blocked()
+            (self.folder / "exported.rdb").write_bytes(start + pipe.read())
+        self.assertEqual(export.returncode, 0)
+        target.execute_command("DEBUG", "RELOAD", "NOSAVE")
+        return target
+
+    def test_an_export_holds_its_moment_while_keys_are_renamed_and_a_partition_splits(self) -> None:
+        ours = self.client()
+        for client in (ours, self.source):
+            client.mset({f"entry{number}": b"%d" % number * 10_000 for number in range(200)})
+            client.rpush("paged", *range(20_000))
+            client.hset("fields", mapping={number: number for number in range(5000)})
+            client.move("entry7", 3)
+
+        def change() -> None:
+            for number in set(range(200)) - {7}:
+                ours.rename(f"entry{number}", f"renamed{number}")
+                if number == 100:
+                    self.cluster.ringctl("partition", "split", self.cluster.partitions()[-1]["partition"])
+            ours.move("renamed8", 3)
+            ours.move("renamed9", 4)
+            ours.ltrim("paged", 5000, 6000)
+            ours.rename("paged", "trimmed")
+            ours.delete("fields")
+
+        target = self.blocked_export(change)
+        self.assertEqual(*[each.execute_command("DEBUG", "DIGEST") for each in (target, self.source)])
+
+    def test_exports_beside_running_renames_hold_every_entry_once(self) -> None:
+        ours, names, is_running = self.client(), [f"entry{number}" for number in range(200)], True
+        ours.mset({name: number for number, name in enumerate(names)})
+
+        def keep_renaming() -> None:
+            for step in itertools.takewhile(lambda _: is_running, itertools.count()):
+                ours.rename(names[step % 200], f"step{step}")
+                names[step % 200] = f"step{step}"
+
+        target, _ = self.open_redis("exported.rdb")
+        with ThreadPoolExecutor() as pool:
+            renaming = pool.submit(keep_renaming)
+            try:
+                for _ in range(5):
+                    self.ringctl("export", self.folder / "exported.rdb")
+                    target.execute_command("DEBUG", "RELOAD", "NOSAVE")
+                    self.assertCountEqual(map(int, target.mget(target.keys())), range(200))
+            finally:
+                is_running = False
+            renaming.result()
+
+    def test_a_port_of_another_cluster_than_the_named_one_is_refused(self) -> None:
+        self.source.set("key", "imported")
+        self.source.save()
+        self.client().set("key", "kept")
+        gateway = f"redis://127.0.0.1:{self.cluster.ports[0]}"
+        with Cluster(nodes=1, replicas=1, partitions=1) as other:
+            for words in (("import", str(self.folder / "source.rdb"), "--replace"),
+                          ("copy", "--from", self.url, "--replace"), ("export", str(self.folder / "other.rdb"))):
+                refused = other.ringctl("redis", *words, check=False, environment={"RING_REDIS_URL": gateway})
+                self.assertIn(f"belongs to another cluster than {other.coordinators}", refused.stderr)
+                self.assertEqual(refused.returncode, 1)
+            by_variable = subprocess.run([f"{BIN}/ringctl", "redis", *words, "--gateway", gateway], text=True,
+                                         capture_output=True, env={"RING_COORDINATORS": other.coordinators})
+            self.assertIn("belongs to another cluster", by_variable.stderr)
+        self.assertEqual((self.client().get("key"), (self.folder / "other.rdb").exists()), (b"kept", False))
+
+    def test_a_copy_of_a_server_that_is_written_to_fails(self) -> None:
+        self.source.set("key", 1)
+        self.cluster.pause("node-0")
+        self.cluster.pause("node-1")
+        with ThreadPoolExecutor() as pool:
+            try:
+                copy = pool.submit(self.ringctl, "copy", "--from", self.url, check=False)
+                await_true(60, lambda: "cmdstat_dump" in self.source.info("commandstats"), copy.done, every=0.05)
+                self.source.rename("key", "renamed")
+            finally:
+                self.cluster.resume("node-0")
+                self.cluster.resume("node-1")
+            self.assertEqual((copy.result().returncode, "was written to" in copy.result().stderr), (1, True))
+        self.cluster.await_health(60)
+
     def test_a_running_server_is_copied_with_a_value_above_one_request(self) -> None:
         draw = random.Random(2)
         fill_randomly(self.source, draw)
@@ -121,6 +214,22 @@ class MigrationTest(RedisTest):
         for options in ([], ["--short-lengths"]):
             warnings = self.ringctl("export", self.folder / "exported.rdb", *options).stderr
             self.assertRegex(warnings, '^warning: the hash "fading".*Valkey and Redis before 7.4.*\n$')
+
+    def test_an_export_has_the_fields_and_keys_that_have_not_expired(self) -> None:
+        ours = self.client()
+        for key, size in (("small", 4), ("paged", 4000)):
+            ours.hset(key, mapping={number: number for number in range(size)})
+            ours.execute_command("HPEXPIREAT", key, 2**42, "FIELDS", 1, 0)
+            ours.execute_command("HPEXPIRE", key, 1, "FIELDS", 2, 1, 2)
+        ours.set("brief", 1, px=1)
+        await_true(60, lambda: not ours.exists("brief"), lambda: "the key stays")
+        self.assertEqual(json.loads(self.ringctl("export", self.folder / "dump.rdb").stdout)["keys"], 2)
+        port = self.enterContext(reference_server("--dir", str(self.folder), program=redis_7_4()))
+        with redis.Redis("127.0.0.1", port) as target:
+            await_true(60, lambda: not target.info("persistence")["loading"], lambda: "it is still loading")
+            for key in ("small", "paged"):
+                self.assertEqual(target.hgetall(key), ours.hgetall(key))
+                self.assertEqual(target.execute_command("HPEXPIRETIME", key, "FIELDS", 3, 0, 1, 3), [2**42, -2, -1])
 
     def test_a_long_bitmap_goes_in_and_out(self) -> None:
         for offset in (5, 100_000_000, 300_000_000):

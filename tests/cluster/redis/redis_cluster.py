@@ -19,7 +19,7 @@ sys.path.append(os.path.dirname(HERE))
 from cluster import BIN, Cluster, await_true, free_port  # noqa: E402
 from suite import conda_package  # noqa: E402
 
-__all__ = ["await_true"]
+__all__ = ["BIN", "Cluster", "await_true"]
 Reply = tuple[str, Any]
 
 
