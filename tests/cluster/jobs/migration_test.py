@@ -219,7 +219,7 @@ class MigrationTest(SmallClusterTest):
                 **change("2", 10, 11), **change("4", 8, 9)}
         miscounted = {name: content.replace(b'"itemCount": 1', b'"itemCount": 2') for name, content in good.items()}
         for more, error in ((change("5", 13, 14), "no export holds the changes from 1970-01-01T00:00:12Z"),
-                            (change("5", 11, 13), "two exports cover the time"),
+                            (change("5", 9, 13), "two exports cover the time"),
                             (change("5", 12, 13, "other"), "different tables"),
                             (export_of("5", "arn", [], exportTime=20), "both full exports"),
                             ({"data/1.json.gz": good["data/2.json.gz"]}, "md5Checksum"),
