@@ -45,7 +45,8 @@ def all_paths() -> list[str]:
 
 
 def new_paths() -> list[str]:
-    return sorted(set(all_paths()) - exempt_paths())
+    """Leaves out the output of protoc too."""
+    return sorted(path for path in set(all_paths()) - exempt_paths() if not path.endswith("_pb2.py"))
 
 
 def language_of(path: str) -> str | None:

@@ -1,23 +1,62 @@
-"""Runs Ringleader for development and tests, and caches the reads of boto3 (see `cache`).
+"""Ringleader's buckets, watches and locks (`connect`), a cache for boto3 (`cache`), and a server for tests (`start`).
 
     with ringleader.start(tables="template.yaml") as server:
         boto3.client("dynamodb", **server.client_config).list_tables()
 """
 
 import collections
+import importlib
 import os
+import pkgutil
 import subprocess
 import sys
 import threading
 from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 from .caching import Cache, Statistics, cache
+from .kv.credentials import Credentials, CredentialsSource
+from .kv.errors import (AccessDeniedError, ConditionFailedError, Error, LostError, NotFoundError, UnavailableError,
+                        UnknownOutcomeError, ValidationError)
+from .kv.values import Duration, Holder, PrefixState, Value
 from .program import StartError, program_path
 
-__all__ = ["Cache", "Ringleader", "StartError", "Statistics", "cache", "start"]
+if TYPE_CHECKING:
+    from . import aio as aio  # noqa: F401
+    from .kv.client import Client
+
+__all__ = ["AccessDeniedError", "Cache", "ConditionFailedError", "Credentials", "Error", "Holder", "LostError",
+           "NotFoundError", "PrefixState", "Ringleader", "StartError", "Statistics", "UnavailableError",
+           "UnknownOutcomeError", "ValidationError", "Value", "cache", "connect", "start"]
+
+# Stubs that an application generates from our other .proto files belong to this package too.
+__path__ = pkgutil.extend_path(__path__, __name__)
 
 _ADDRESS_LINES = ("DynamoDB", "Console", "Redis", "gRPC", "Admin", "Data")
 _ERROR_LINES_MAX = 100
+
+if not TYPE_CHECKING:
+    def __getattr__(name: str) -> Any:
+        """Imports `ringleader.aio` at its first use, because it needs gRPC."""
+        if name == "aio":
+            return importlib.import_module(".aio", __name__)
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+
+def connect(addresses: str | Sequence[str] | None = None, *, timeout: Duration = 10,
+            certificates: str | os.PathLike[str] | None = None, credentials: CredentialsSource | None = None,
+            name: str | None = None) -> "Client":
+    """Returns a client for buckets, watches and locks. It connects at its first call, and needs `ringleader[kv]`.
+
+    `addresses` are the gRPC addresses of coordinators or gateways; the default is RING_COORDINATORS, and then
+    127.0.0.1:7000. `timeout` limits each call with all its attempts. `name` is shown by `ringctl locks`.
+
+    A secured cluster needs the folder `certificates`, whose default is RING_CERTIFICATES. `credentials` default to
+    those of AWS_ACCESS_KEY_ID, and then to those of the AWS profile.
+    """
+    from .kv.client import Client
+    from .kv.connection import Connection
+    return Client(Connection(addresses, timeout, certificates, credentials, name))
 
 
 class Ringleader:
