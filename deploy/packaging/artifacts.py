@@ -60,11 +60,18 @@ def copy_with_linked_files(page: Path, stage: Path) -> None:
             copy_with_linked_files((page.parent / link).resolve(), stage)
 
 
+def copy_contracts(stage: Path) -> None:
+    """Copies all .proto files, because those that the manual links to import others."""
+    for contract in (ROOT / "proto").rglob("*.proto"):
+        copy_with_linked_files(contract, stage)
+
+
 def archive(release: Release) -> None:
     name = f"{release.name}-linux-{release.bundle.machine}"
     release.bundle.copy(release.stage, PROGRAMS, list(MODULES.values()))
     for page in (ROOT / "README.md", *(ROOT / "docs").rglob("*.md")):
         copy_with_linked_files(page, release.stage)
+    copy_contracts(release.stage)
     release.write_tar(f"{name}.tar.gz", name)
     shutil.copy(release.stage / "NOTICES.txt", release.output / f"{name}-NOTICES.txt")
 

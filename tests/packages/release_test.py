@@ -138,6 +138,12 @@ class ArchiveTest(ProjectTest):
         # The parser of the options throws an exception, which needs the supplied _dl_find_object.
         self.assertIn("backup", self.call(*self.root.command("/any place/bin/ringctl", "--help")))
 
+    def test_the_proto_files_compile(self) -> None:
+        folder = self.folder / "any place/proto"
+        names = {path.relative_to(folder) for path in folder.rglob("*.proto")}
+        self.assertIn(Path("ringleader/kv/v1/kv.proto"), names)
+        self.call("protoc", f"--proto_path={folder}", "--descriptor_set_out=/dev/null", *names)
+
     def test_the_notices_cover_shared_and_embedded_libraries(self):
         notices = (self.folder / "any place/NOTICES.txt").read_text()
         for title in ("grpc=", "openssl=", "leveldb=", "lua5.1=", "/usr/share/common-licenses/Apache-2.0"):
