@@ -124,6 +124,15 @@ class RenderingTest(unittest.TestCase):
         self.assertEqual(specs["Service", "ringleader-gateway"]["selector"], deployment["selector"]["matchLabels"])
         self.assertNotIn("ringleader-gateway", [each["metadata"]["name"] for each in render({})])
 
+    def test_the_service_of_the_gateways_reaches_their_grpc_port(self) -> None:
+        manifests = render({"gateway": {"count": 1}})
+        specs = {(each["kind"], each["metadata"]["name"]): each["spec"] for each in manifests if "spec" in each}
+        self.assertIn({"name": "grpc", "port": 7099, "targetPort": "grpc"},
+                      specs["Service", "ringleader-gateway"]["ports"])
+        container = specs["Deployment", "ringleader-gateway"]["template"]["spec"]["containers"][0]
+        self.assertIn({"name": "grpc", "containerPort": 7099}, container["ports"])
+        self.assertIn("--listen=0.0.0.0:7099", container["args"])
+
     def test_every_role_takes_pod_settings(self) -> None:
         own = {"priorityClassName": "high", "serviceAccountName": "own", "env": [{"name": "TZ", "value": "UTC"}],
                "podLabels": {"team": "data", "app.kubernetes.io/name": "other"}}

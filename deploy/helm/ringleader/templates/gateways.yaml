@@ -51,6 +51,7 @@ spec:
           ports:
             - {name: admin, containerPort: 9200}
             - {name: dynamodb, containerPort: 8000}
+            - {name: grpc, containerPort: {{ add .Values.grpcPortBase 99 }}}
             {{- if .Values.redis.enabled }}
             - {name: redis, containerPort: 6379}
             {{- end }}

@@ -15,6 +15,10 @@ spec:
   selector: {{- $labels | nindent 4 }}
   ports:
     - {name: dynamodb, port: 8000, targetPort: dynamodb}
+    {{- /* Each coordinator has a gRPC port of its own, so only the gateways can share one. */}}
+    {{- if eq $role "gateway" }}
+    - {name: grpc, port: {{ add $.Values.grpcPortBase 99 }}, targetPort: grpc}
+    {{- end }}
     {{- if $.Values.redis.enabled }}
     - {name: redis, port: 6379, targetPort: redis}
     {{- end }}
