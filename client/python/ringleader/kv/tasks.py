@@ -30,7 +30,8 @@ class Task:
         self.connection = connection
         self.condition = threading.Condition()
         self.is_stopped = False
-        self.ended = new_future()
+        self.ended = new_future()  # the outcome for the program, which may precede the clean-up
+        self.finished = new_future()  # after the thread's last call
         self.thread = threading.Thread(target=self._run, name=f"ringleader {type(self).__name__}", daemon=True)
         self._process = forks.check()
 
@@ -55,6 +56,7 @@ class Task:
             _running.discard(self)
             if not self.ended.done():
                 self.ended.set_result(None)
+            self.finished.set_result(None)
 
     def stop(self) -> "Future[None]":
         """Asks the task to end, and returns its end."""
@@ -127,11 +129,13 @@ def notify(callback: Callable[[Any], object] | None, argument: object) -> None:
 
 def stop_tasks(connection: Connection | None = None) -> "list[Future[None]]":
     """Returns the ends to wait for. A callback that closes its client cannot wait for its own task."""
-    ends = {task: task.stop() for task in list(_running) if connection in (None, task.connection)}
-    return [ended for task, ended in ends.items() if task.thread is not threading.current_thread()]
+    tasks = [task for task in list(_running) if connection in (None, task.connection) and not task.is_inherited()]
+    for task in tasks:
+        task.stop()
+    return [task.finished for task in tasks if task.thread is not threading.current_thread()]
 
 
 @atexit.register
 def _end_in_order() -> None:
     for ended in stop_tasks():
-        ended.exception()
+        ended.result()
