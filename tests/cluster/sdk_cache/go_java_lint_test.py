@@ -26,4 +26,5 @@ class LintTest(unittest.TestCase):
 
     def test_checkstyle(self):
         run(*java(java_libraries(HERE / "checkstyle/pom.xml")), "com.puppycrawl.tools.checkstyle.Main", "-c",
-            "client/java/checkstyle.xml", "client/java/src", "examples/java/src", DRIVER_SOURCES / "java")
+            "client/java/checkstyle.xml", "client/java/src", "examples/java/src", "examples/key-value-java/src",
+            DRIVER_SOURCES / "java")
