@@ -95,6 +95,7 @@ NEED_TCP_TIMES = ("*.ARequestKnowsItsWaitInTheSocket*", "*.ACallerThatWantsNoRep
 # gRPC shares containers with our code but does not update their poisoning, and it keeps memory until the exit.
 BESIDE_GRPC = "env ASAN_OPTIONS=allow_user_poisoning=0:detect_leaks=0"
 PLUG_INS = ["client/python/", "client/javascript/", "client/board/", "standalone/agent/", "tests/cluster/sdk_cache/"]
+PYTHON_KEY_VALUE = "python_calls python_retries python_faults python_secured python_installed"
 PACKAGES = ["deploy/release", "deploy/packaging/", "cmake/install.cmake", "tests/packages/"]
 CORE = ["replication/", "node/", "coordinator/", "client/cache/", "client/routing/"]
 # These suites lead the rotation. Only a slow machine with an empty compiler cache lacks the time for them.
@@ -157,7 +158,13 @@ SUITES = [
     Suite("cluster", "Real processes under faults, moves, upgrades and lost machines",
           [*scripts("cluster/core", without="limits smoke"), *scripts("cluster/tables"), *scripts("cluster/faults"),
            *scripts("cluster/scaling", without="growth scaling volume"), *scripts("cluster/compat"),
-           *scripts("cluster/key_value")], 600, "sdks", FULL, waits=True),
+           *scripts("cluster/key_value", without=f"{PYTHON_KEY_VALUE} stubs")], 600, "sdks", FULL, waits=True),
+    Suite("key-value-python", "Python's buckets, watches and locks: faults, forks, security and the manual",
+          scripts("cluster/key_value", PYTHON_KEY_VALUE, python=DEBIAN_PYTHON), 300, "sdks packaging haproxy", FULL,
+          waits=True, reads_whole_tree=True, own_files=ANY_FILE),
+    Suite("key-value-stubs", "The examples on stubs of kv.proto, in JavaScript and Java",
+          scripts("cluster/key_value", "stubs"), 60, "sdks java", FULL, waits=True, reads_whole_tree=True,
+          own_files=["examples/key-value-", "proto/ringleader/kv/"]),
     Suite("cluster-load", "Real processes with much data, growth, bad input and full disks",
           [*scripts("cluster/scaling", "volume scaling"), *scripts("cluster/core", "limits")], 400, "sdks", ALL,
           waits=True, group="faults"),

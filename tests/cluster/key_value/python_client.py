@@ -1,0 +1,52 @@
+"""Prepares the tests of the Python client. Import it before the harness, the package and gRPC."""
+
+import atexit
+import contextlib
+import os
+import subprocess
+import sys
+import textwrap
+import time
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+HERE = Path(__file__).resolve().parent
+sys.dont_write_bytecode = True
+sys.path += [str(HERE.parent / folder) for folder in ("", "dynamodb", "gateways", "standalone")]
+from cluster import ROOT, await_true  # noqa: E402
+from endpoint import isolate_environment  # noqa: E402
+from suite import install_requirements  # noqa: E402
+
+WAIT_S = 120
+PACKAGE = Path(ROOT, "client/python")
+# RING_TEST_GRPC names a folder with other versions of the requirements.
+REQUIREMENTS = os.environ.get("RING_TEST_GRPC") or install_requirements(HERE / "python-client.txt")
+sys.path[:0] = [str(PACKAGE), REQUIREMENTS]
+
+_environment = contextlib.ExitStack()
+atexit.register(_environment.close)
+_environment.enter_context(isolate_environment())
+os.environ.update(PYTHONPATH=f"{PACKAGE}:{REQUIREMENTS}", PYTHONDONTWRITEBYTECODE="1")
+os.environ.pop("RING_CERTIFICATES", None)
+
+
+def until(is_so: Callable[[], object], explain: Callable[[], object] = lambda: "the condition does not hold") -> None:
+    await_true(WAIT_S, is_so, explain, every=0.05)
+
+
+def state_where(watch: Any, is_wanted: Callable[[Any], object]) -> Any:
+    deadline = time.monotonic() + WAIT_S
+    while not is_wanted(state := watch.next(max(0, deadline - time.monotonic()))):
+        pass
+    return state
+
+
+def spawn(test: unittest.TestCase, program: str, *arguments: str) -> "subprocess.Popen[str]":
+    """Starts a Python program, and returns when it has printed `ready`. It is killed at the end of the test."""
+    process = test.enterContext(subprocess.Popen([sys.executable, "-u", "-c", textwrap.dedent(program), *arguments],
+                                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+    test.addCleanup(process.kill)
+    test.assertEqual(process.stdout and process.stdout.readline(), "ready\n")
+    return process

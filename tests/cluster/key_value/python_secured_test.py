@@ -1,0 +1,127 @@
+"""Protects the Python client in a secured cluster: at coordinators, at gateways and behind the shipped balancer."""
+
+import json
+import os
+import re
+import shutil
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from unittest import mock
+
+from python_client import WAIT_S, state_where, until
+
+import grpc
+import ringleader
+from cluster import ROOT, Cluster, free_port, run_tests
+from gateway_process import Gateway
+from ringleader import AccessDeniedError, Credentials
+
+
+class Recorder(grpc.GenericRpcHandler):
+    def __init__(self):
+        self.calls = []
+
+    def service(self, details):
+        self.calls.append(dict(details.invocation_metadata))
+
+
+class SecuredTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(nodes=1, partitions=1, replicas=1, secure=True))
+        cls.gateway = Gateway(cls.cluster, "gateway").start()
+        cls.addresses = (cls.cluster.coordinators, cls.gateway.grpc)
+        cls.root = Credentials(*cls.cluster.root_keys())
+
+    def connect(self, address, credentials=None, timeout=WAIT_S):
+        return self.enterContext(ringleader.connect(address, certificates=f"{self.cluster.secrets}/client",
+                                                    credentials=credentials or self.root, timeout=timeout))
+
+    def new_reader(self, name):
+        policy = {"Version": "2012-10-17", "Statement": [
+            {"Effect": "Allow", "Resource": "*",
+             "Action": ["dynamodb:GetItem", "dynamodb:Query", "dynamodb:DescribeTable", "ringleader:Lease"]}]}
+        self.cluster.ringctl("iam", "create-user", "--user-name", name)
+        self.cluster.ringctl("iam", "put-user-policy", "--user-name", name, "--policy-name", "reads",
+                             "--policy-document", json.dumps(policy))
+        key = json.loads(self.cluster.ringctl("iam", "create-access-key", "--user-name", name).stdout)["AccessKey"]
+        return Credentials(key["AccessKeyId"], key["SecretAccessKey"])
+
+    def start_balancer(self):
+        """Runs the sections for gRPC of the compose cluster's configuration on loopback, and returns their address."""
+        folder, address = Path(ROOT, "deploy/haproxy"), f"127.0.0.1:{free_port()}"
+        text = (folder / "haproxy.cfg").read_text().partition("\nresolvers ")[0]
+        text += (folder / "coordinators.cfg").read_text().partition("\nlisten ")[0].replace(":7000\n", f"{address}\n")
+        check = self.cluster.admin_address("coordinator-0").split(":")[1]
+        text = re.sub(r"server-template .*", f"server coordinator {self.cluster.coordinators} port {check}", text)
+        Path(self.cluster.directory, "haproxy.cfg").write_text(re.sub(r"  (user|group) haproxy\n", "", text))
+        shutil.copy(folder / "after-reload.lua", self.cluster.directory)
+        self.cluster.commands["haproxy"] = ["/usr/sbin/haproxy", "-db", "-f", f"{self.cluster.directory}/haproxy.cfg"]
+        self.cluster.start("haproxy")
+        return address
+
+    def test_each_kind_of_call_works_at_each_kind_of_address(self):
+        for address in (*self.addresses, self.start_balancer()):
+            with self.subTest(address):
+                kv = self.connect(address)
+                bucket = kv.bucket("config", ordered=True)
+                with kv.lock("job") as lock, bucket.keep("kept", address):
+                    bucket.transaction().if_held(lock).put("k", address).commit()
+                    state_where(bucket.watch_prefix("k"),
+                                lambda state: list(state.values.values()) == [address.encode()] * 2)
+                self.assertIsNone(bucket.get("kept"))
+
+    def test_the_environment_and_a_profile_supply_the_keys(self):
+        with mock.patch.dict(os.environ, self.cluster.client_environment()):
+            self.enterContext(ringleader.connect(self.gateway.grpc, timeout=WAIT_S)).bucket("found").put("k", "v")
+            del os.environ["AWS_ACCESS_KEY_ID"], os.environ["AWS_SECRET_ACCESS_KEY"]
+            self.assertRaisesRegex(ringleader.ValidationError, "credentials", ringleader.connect, self.gateway.grpc)
+            os.environ["AWS_SHARED_CREDENTIALS_FILE"] = f"{self.cluster.secrets}/coordinator/root.credentials"
+            kv = self.enterContext(ringleader.connect(self.gateway.grpc, timeout=WAIT_S))
+            self.assertEqual(kv.bucket("found").get("k").value, b"v")
+
+    def test_a_wrong_secret_is_refused(self):
+        for address in self.addresses:
+            kv = self.connect(address, lambda: self.root._replace(secret_access_key="x" * 40))
+            self.assertRaises(AccessDeniedError, kv.bucket, "config")
+
+    def test_a_reader_is_limited_and_audited_and_loses_its_watches(self):
+        for name, address in zip(("ada", "grace"), self.addresses):
+            with self.subTest(name):
+                self.connect(address).bucket("guarded", ordered=True).put("k", "v")
+                kv = self.connect(address, self.new_reader(name))
+                until(lambda: self.is_allowed(lambda: kv.bucket("guarded").get("k")))
+                bucket = kv.bucket("guarded")
+                for denied in (lambda: bucket.put("k", "x"), lambda: bucket.keep("k", "x"), lambda: kv.lock("job"),
+                               lambda: bucket.delete_prefix("k"), lambda: kv.bucket("another")):
+                    self.assertRaises(AccessDeniedError, denied)
+                until(lambda: "PutItem" in self.cluster.ringctl("audit", "--user", name, "--errors").stdout)
+                key, prefix = bucket.watch("k"), bucket.watch_prefix("")
+                self.assertEqual((key.next(WAIT_S).value, prefix.next(WAIT_S).values), (b"v", {"k": b"v"}))
+                self.cluster.ringctl("iam", "delete-user-policy", "--user-name", name, "--policy-name", "reads")
+                for watch in (key, prefix):
+                    self.assertRaises(AccessDeniedError, watch.next, WAIT_S)
+
+    @staticmethod
+    def is_allowed(call):
+        try:
+            return call()
+        except AccessDeniedError:
+            return False
+
+    def test_a_server_with_the_certificate_of_a_node_gets_no_call(self):
+        for role, error, timeout in (("node", "No server", 3), ("gateway", "does not serve", WAIT_S)):
+            recorder, identity = Recorder(), Path(self.cluster.secrets, role, "identity.pem").read_bytes()
+            server = grpc.server(ThreadPoolExecutor(), [recorder])
+            port = server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([(identity, identity)]))
+            server.start()
+            self.addCleanup(server.stop, 0)
+            kv = self.connect(f"127.0.0.1:{port}", timeout=timeout)
+            self.assertRaisesRegex(ringleader.Error, error, kv.bucket, "b")
+            self.assertEqual({call["ringleader-secret-access-key"] for call in recorder.calls},
+                             set() if role == "node" else {self.root.secret_access_key})
+
+
+if __name__ == "__main__":
+    run_tests()
