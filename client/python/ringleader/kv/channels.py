@@ -27,6 +27,7 @@ _OPTIONS = [
     # Otherwise a new channel would share the connection of the one that it replaces.
     ("grpc.use_local_subchannel_pool", 1),
 ]
+_FORK_WAITS_S = 1
 _SERVICE = messages.DESCRIPTOR.services_by_name["KeyValue"]
 
 
@@ -50,7 +51,8 @@ class Channel:
             self._channel = grpc.insecure_channel(address, _OPTIONS)
         self._stubs: dict[str, Any] = {}
         self.opened_at = time.monotonic()
-        self.calls: set[object] = set()  # a call removes itself without the guard
+        # Each attempt with gRPC's handle, which a blocking call lacks. Attempts change it without the guard.
+        self.calls: dict[object, Any] = {}
         self.has_answered = self.is_retired = self.is_closed = False
         process.channels.add(self)
 
@@ -67,6 +69,18 @@ class Channel:
         if not self.is_retired:
             self.is_retired = True
             process.retired.add(self)
+
+    def drain(self, deadline: float) -> None:
+        """Waits for the blocking calls, and cancels the others. gRPC may crash if it is closed while a call starts."""
+        self.is_closed = True
+        while None in list(self.calls.values()) and time.monotonic() < deadline:
+            time.sleep(0.001)
+        for handle in filter(None, list(self.calls.values())):
+            handle.cancel()
+        # The thread that polls for those calls ends after their last event. gRPC has no public way to see that.
+        polling = getattr(self._channel, "_call_state", None)
+        while getattr(polling, "managed_calls", 0) and time.monotonic() < deadline:
+            time.sleep(0.001)
 
     def close(self) -> None:
         """Cancels the calls, and drops all objects that keep gRPC running."""
@@ -101,7 +115,9 @@ class _Process:
     def before_fork(self) -> None:
         forks.check()
         self.guard.acquire()
+        deadline = time.monotonic() + _FORK_WAITS_S
         for channel in list(self.channels):
+            channel.drain(deadline)
             channel.close()
 
     def after_fork_in_parent(self) -> None:

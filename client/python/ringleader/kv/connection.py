@@ -135,13 +135,13 @@ class Attempt:
         with process.guard:
             self._server, self._channel = connection.choose()
             self._stub = self._channel.stub(method)
-            self._channel.calls.add(self)
+            self._channel.calls[self] = None
 
     def __enter__(self) -> "Attempt":
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        self._channel.calls.discard(self)
+        del self._channel.calls[self]
         del self._stub
         is_ours = self._channel.is_closed or self.is_stopped
         if is_ours and isinstance(error, (grpc.RpcError, grpc.FutureCancelledError, ValueError)):
@@ -166,12 +166,15 @@ class Attempt:
 
     def send(self, timeout_s: float) -> Any:
         response = self._stub(self._request, timeout=timeout_s, metadata=self._metadata)
+        if response is None:
+            raise ValueError("gRPC returns no response if its channel is closed during the call")
         self.answered()
         return response
 
     async def send_async(self, timeout_s: float) -> Any:
         loop, done = asyncio.get_running_loop(), asyncio.Event()
         call = self._stub.future(self._request, timeout=timeout_s, metadata=self._metadata)
+        self._channel.calls[self] = call
         call.add_done_callback(lambda _: call_on(loop, done.set))
         try:
             await done.wait()
@@ -182,7 +185,8 @@ class Attempt:
         return response
 
     def open_stream(self) -> Any:
-        return self._stub(self._request, metadata=self._metadata)
+        call = self._channel.calls[self] = self._stub(self._request, metadata=self._metadata)
+        return call
 
 
 def call_on(loop: asyncio.AbstractEventLoop, function: Any, *arguments: object) -> None:
