@@ -1,0 +1,172 @@
+package kv
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"ringleader.invalid/ringleader.git/client/go/kv/kvpb"
+)
+
+const (
+	attemptMax      = 3 * time.Second
+	silenceMax      = 5 * time.Second
+	requestBytesMax = 5 << 20
+)
+
+func newCall() *kvpb.Call {
+	return &kvpb.Call{Id: rand.Text()}
+}
+
+// ended returns the error of a context that has ended, with its cause.
+func ended(ctx context.Context) error {
+	if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
+		return fmt.Errorf("%w: %w", ctx.Err(), cause)
+	}
+	return ctx.Err()
+}
+
+// sleep returns false if the context has ended.
+func sleep(ctx context.Context, span time.Duration) bool {
+	if span > 0 {
+		select {
+		case <-time.After(span):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}
+
+// attempt runs `send` at one server. Its context ends at the timeout, unless that is 0.
+func (c *Client) attempt(ctx context.Context, request proto.Message, timeout time.Duration,
+	send func(context.Context, *channel) error) error {
+	if size := proto.Size(request); size > requestBytesMax {
+		return failure(ErrInvalid, "a request has up to 5 MiB, and this one has %d bytes", size)
+	}
+	limited := ctx
+	if timeout != 0 {
+		var cancel context.CancelFunc
+		limited, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
+	limited, err := c.servers.security.authenticate(limited)
+	if err != nil {
+		return err
+	}
+	channel, err := c.servers.take()
+	if err != nil {
+		return err
+	}
+	defer c.servers.giveBack(channel)
+	if err = send(limited, channel); err == nil {
+		return nil
+	}
+	code, err := status.Code(err), errorOf(channel.address, err)
+	// A program whose deadlines are shorter than an attempt must also leave a paused server.
+	if errors.Is(err, ErrUnavailable) && ctx.Err() != context.Canceled {
+		c.servers.avoid(channel, code == codes.ResourceExhausted || code == codes.Aborted)
+	}
+	return err
+}
+
+// send makes one attempt of a call.
+func (c *Client) send(ctx context.Context, method string, request, response proto.Message, timeout time.Duration) error {
+	return c.attempt(ctx, request, timeout, func(ctx context.Context, channel *channel) error {
+		return channel.Invoke(ctx, method, request, response)
+	})
+}
+
+// call repeats a request until it has a definite answer. A request with a Call is a write.
+func (c *Client) call(ctx context.Context, method string, request, response proto.Message) error {
+	return c.callWithin(ctx, method, request, response, c.timeout, attemptMax)
+}
+
+func (c *Client) callWithin(ctx context.Context, method string, request, response proto.Message,
+	timeout, attemptTimeout time.Duration) error {
+	if ctx.Err() != nil {
+		return ended(ctx)
+	}
+	var write *kvpb.Call
+	if numbered, ok := request.(interface{ GetCall() *kvpb.Call }); ok {
+		write = numbered.GetCall()
+	}
+	deadline, left := time.Now().Add(timeout), timeout
+	for number := 1; ; number++ {
+		if write != nil {
+			write.Attempt = uint32(number)
+		}
+		err := c.send(ctx, method, request, response, min(attemptTimeout, left))
+		if err == nil || errors.Is(err, ErrConditionFailed) || errors.Is(err, ErrInvalid) {
+			return err
+		}
+		if errors.Is(err, ErrUnavailable) {
+			sleep(ctx, min(c.servers.pause(number), time.Until(deadline)))
+			if left = time.Until(deadline); left > 0 && ctx.Err() == nil {
+				continue
+			}
+			err = fmt.Errorf("no server has answered in time; the last attempt was %w", err)
+		}
+		// A refusal says nothing about the earlier attempts, and an unexpected status nothing about this one.
+		if write != nil && (number > 1 || errors.Is(err, ErrUnavailable) || errors.Is(err, errUnexpected)) {
+			err = unknownOutcome(err)
+		}
+		return withEnd(ctx, err)
+	}
+}
+
+// withEnd adds the error of the context, if that has ended.
+func withEnd(ctx context.Context, err error) error {
+	if ctx.Err() == nil {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ended(ctx), err)
+}
+
+// stream yields the messages of one attempt, and then its error. That is ErrUnavailable after a silence.
+func stream[Response any](ctx context.Context, c *Client, method string, request proto.Message) iter.Seq2[*Response, error] {
+	return func(yield func(*Response, error) bool) {
+		err := c.attempt(ctx, request, 0, func(ctx context.Context, channel *channel) error {
+			ctx, cancel := context.WithCancelCause(ctx)
+			defer cancel(nil)
+			silent := status.Error(codes.DeadlineExceeded, "the stream has fallen silent")
+			silence := time.AfterFunc(silenceMax, func() { cancel(silent) })
+			defer silence.Stop()
+			opened, err := channel.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, method)
+			if err == nil {
+				err = opened.SendMsg(request)
+			}
+			// After io.EOF, RecvMsg returns the status.
+			if err == nil || err == io.EOF {
+				err = opened.CloseSend()
+			}
+			for err == nil {
+				message := new(Response)
+				if err = opened.RecvMsg(message); err == nil {
+					silence.Stop()
+					if !yield(message, nil) {
+						return nil
+					}
+					silence.Reset(silenceMax)
+				}
+			}
+			if context.Cause(ctx) == silent {
+				return silent
+			}
+			if err == io.EOF {
+				return status.Error(codes.Unavailable, "the server has ended the stream")
+			}
+			return err
+		})
+		if err != nil {
+			yield(nil, err)
+		}
+	}
+}

@@ -1,0 +1,117 @@
+package kv
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+)
+
+// The name that all servers share would also match a node, which must never receive a secret.
+var serverNames = []string{"coordinator.ringleader.internal", "gateway.ringleader.internal"}
+
+// security holds the certificates and the keys for a secured cluster. It is nil for another cluster.
+type security struct {
+	folder       string
+	certificates atomic.Pointer[certificates]
+	keys         aws.CredentialsProvider
+}
+
+type certificates struct {
+	authority *x509.CertPool
+	identity  tls.Certificate
+}
+
+func newSecurity(folder string, keys aws.CredentialsProvider) (*security, error) {
+	if folder == "" && keys != nil {
+		return nil, failure(ErrInvalid, "credentials are sent only over TLS; set Certificates or RING_CERTIFICATES too")
+	} else if folder == "" {
+		return nil, nil
+	}
+	folder, err := filepath.Abs(folder)
+	s := &security{folder: folder, keys: keys}
+	if err = errors.Join(err, s.load()); err != nil {
+		return nil, failure(ErrInvalid, "Certificates must be the folder `client` of `ringctl security init`: %v", err)
+	}
+	if keys == nil {
+		s.keys, err = findKeys()
+	}
+	return s, err
+}
+
+// load keeps the previous certificates if it fails, because a renewal may be replacing the files at this moment.
+func (s *security) load() error {
+	authority, err := os.ReadFile(filepath.Join(s.folder, "ca.pem"))
+	if err != nil {
+		return err
+	}
+	identity, err := os.ReadFile(filepath.Join(s.folder, "identity.pem"))
+	if err != nil {
+		return err
+	}
+	loaded := &certificates{authority: x509.NewCertPool()}
+	if !loaded.authority.AppendCertsFromPEM(authority) {
+		return errors.New("ca.pem has no certificate")
+	}
+	if loaded.identity, err = tls.X509KeyPair(identity, identity); err == nil {
+		s.certificates.Store(loaded)
+	}
+	return err
+}
+
+func (s *security) transport() credentials.TransportCredentials {
+	if s == nil {
+		return insecure.NewCredentials()
+	}
+	return credentials.NewTLS(&tls.Config{
+		// The standard check takes one name and a fixed authority, so verify replaces it.
+		InsecureSkipVerify: true,
+		VerifyConnection:   s.verify,
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return &s.certificates.Load().identity, nil
+		},
+	})
+}
+
+func (s *security) verify(state tls.ConnectionState) (err error) {
+	_ = s.load()
+	options := x509.VerifyOptions{Roots: s.certificates.Load().authority, Intermediates: x509.NewCertPool()}
+	for _, intermediate := range state.PeerCertificates[1:] {
+		options.Intermediates.AddCert(intermediate)
+	}
+	for _, options.DNSName = range serverNames {
+		if _, err = state.PeerCertificates[0].Verify(options); !errors.As(err, new(x509.HostnameError)) {
+			return err
+		}
+	}
+	return errors.New("the server's certificate is not that of a coordinator or a gateway")
+}
+
+// authenticate adds the access key to the metadata of an attempt.
+func (s *security) authenticate(ctx context.Context) (context.Context, error) {
+	if s == nil {
+		return ctx, nil
+	}
+	keys, err := s.keys.Retrieve(ctx)
+	if err != nil {
+		return nil, failure(ErrUnavailable, "the provider of the credentials has failed: %v", err)
+	}
+	if strings.ContainsFunc(keys.AccessKeyID+keys.SecretAccessKey+keys.SessionToken,
+		func(character rune) bool { return character < ' ' || character > '~' }) {
+		return nil, failure(ErrAccessDenied, "the credentials contain a line break or another character that no key has")
+	}
+	pairs := []string{"ringleader-access-key-id", keys.AccessKeyID, "ringleader-secret-access-key", keys.SecretAccessKey}
+	if keys.SessionToken != "" {
+		pairs = append(pairs, "ringleader-session-token", keys.SessionToken)
+	}
+	return metadata.AppendToOutgoingContext(ctx, pairs...), nil
+}
