@@ -10,11 +10,12 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "client/errors.h"
 #include "ctl/frame/context.h"
+#include "ctl/frame/interruption.h"
 #include "ctl/frame/output.h"
 #include "ctl/key_value/lock_table.h"
 #include "ctl/key_value/value_output.h"
+#include "ctl/key_value/watch_printer.h"
 #include "ringleader/bucket.h"
 
 namespace ringleader::ctl {
@@ -182,18 +183,12 @@ std::string ChangeText(const Context& context, const BucketEntries& entries) {
 
 absl::Status WatchKey(Context& context, const BucketHandle& bucket,
                       const BucketArguments& arguments) {
-  client::Awaited<absl::Status> failed;
-  const auto print = [&](const auto& found) {
-    if (client::IsTransient(found.status())) {
-      std::cerr << "ringctl: " << found.status().message() << "; retrying\n";
-      return;
-    }
-    const absl::Status status = found.ok() ? PrintNow(ChangeText(context, *found)) : found.status();
-    if (!status.ok()) failed.Done()(status);
-  };
+  WatchPrinter printer;
+  const auto print =
+      printer.Callback([&context](const auto& state) { return ChangeText(context, state); });
   const WatchHandle watch = arguments.is_prefix ? bucket.WatchPrefix(arguments.key, print)
                                                 : bucket.Watch(arguments.key, print);
-  return failed.Wait();
+  return printer.AwaitEnd();
 }
 
 // BucketCommands adds the commands of `kv`, which share their arguments.
@@ -224,10 +219,12 @@ CLI::App* BucketCommands::Add(const char* name, decltype(&PutKey) run, const cha
   }
   command->callback([&context = context_, arguments = arguments_, run, creates] {
     context.run = [&context, arguments, run, creates]() -> absl::Status {
+      std::optional<Interruption> interruption;
       ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
       ASSIGN_OR_RETURN(const BucketHandle bucket,
                        creates ? connection->OpenBucket(arguments->bucket, {arguments->is_ordered})
                                : connection->OpenExistingBucket(arguments->bucket));
+      if (run == &WatchKey) interruption.emplace();
       return run(context, bucket, *arguments);
     };
   });

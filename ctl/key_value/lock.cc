@@ -27,6 +27,8 @@ struct LockArguments {
   std::string table = "ringleader-locks";
   uint32_t term_s = LockOptions().term / std::chrono::seconds(1);
   int conflict_exit_code = 1;
+  int lost_exit_code = 1;
+  int error_exit_code = 1;
   LockOptions options;
   std::vector<std::string> command;
 };
@@ -76,7 +78,8 @@ Ending EndingOf(int wait_status, const std::optional<CaughtSignal>& interrupt) {
 }
 
 // The command gets SIGTERM when a sixth of the term is left, and SIGKILL when a thirtieth is.
-absl::StatusOr<Ending> RunWhileHeld(const LockHandle& lock, const LockArguments& arguments) {
+absl::StatusOr<Ending> RunWhileHeld(Context& context, const LockHandle& lock,
+                                    const LockArguments& arguments) {
   const Duration term = arguments.options.term;
   GuardDeadline deadline{SystemClock().Now(), lock.remaining() - term / 30};
   GuardedCommand command;
@@ -98,6 +101,7 @@ absl::StatusOr<Ending> RunWhileHeld(const LockHandle& lock, const LockArguments&
     outcome = command.Await(kCommandPollPeriod);
     ForwardSignals(command, interrupt);
   }
+  context.error_exit_code = arguments.lost_exit_code;
   if (is_revoked) {
     return MakeError(ErrorKind::kConditionFailed,
                      absl::StrCat("the lock ", arguments.name,
@@ -138,7 +142,7 @@ absl::StatusOr<Ending> LockAndRun(Context& context, LockArguments arguments) {
   if (signal.has_value()) return Ending{.signal = signal->number};
   if (IsLockConflict(lock.status())) context.error_exit_code = arguments.conflict_exit_code;
   RETURN_IF_ERROR(lock.status());
-  ASSIGN_OR_RETURN(const Ending ending, RunWhileHeld(*lock, arguments));
+  ASSIGN_OR_RETURN(const Ending ending, RunWhileHeld(context, *lock, arguments));
   if (const absl::Status released = lock->Release(); !released.ok())
     std::cerr << "ringctl: the release failed, so the lock ends with its term: "
               << released.message() << "\n";
@@ -146,6 +150,7 @@ absl::StatusOr<Ending> LockAndRun(Context& context, LockArguments arguments) {
 }
 
 absl::Status RunLock(Context& context, const LockArguments& arguments) {
+  context.error_exit_code = arguments.error_exit_code;
   ASSIGN_OR_RETURN(const Ending ending, LockAndRun(context, arguments));
   if (ending.signal != 0) DieBySignal(ending.signal);
   context.exit_code = ending.exit_code;
@@ -175,11 +180,18 @@ void AddLockCommand(CLI::App& app, Context& context) {
         arguments->options.wait_max = std::chrono::seconds(seconds);
       },
       "Fail if a live holder still has the lock after this many seconds");
-  command
-      ->add_option("--conflict-exit-code", arguments->conflict_exit_code,
-                   "The exit code if --wait-s ends because another client holds the lock")
-      ->check(CLI::Range(0, 255))
-      ->capture_default_str();
+  command->add_option("--value", arguments->options.value,
+                      "The holder's value in an election, which `ringctl locks watch` prints");
+  const auto add_exit_code = [command](const char* name, int& code, const char* description) {
+    command->add_option(name, code, description)->check(CLI::Range(0, 255))->capture_default_str();
+  };
+  add_exit_code("--conflict-exit-code", arguments->conflict_exit_code,
+                "The exit code if --wait-s ends because another client holds the lock");
+  add_exit_code("--lost-exit-code", arguments->lost_exit_code,
+                "The exit code if the lock is lost while the command runs");
+  add_exit_code(
+      "--error-exit-code", arguments->error_exit_code,
+      "The exit code if another error, such as an outage, keeps the command from starting");
   command->add_flag("--remove", arguments->options.remove_on_release,
                     "Delete the lock's item at the release, for a name that is used only once");
   command->add_option("--table", arguments->table, "The table of locks")->capture_default_str();

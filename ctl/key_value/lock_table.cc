@@ -4,8 +4,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "ctl/frame/interruption.h"
 #include "ctl/frame/output.h"
 #include "ctl/key_value/value_output.h"
+#include "ctl/key_value/watch_printer.h"
 #include "ringleader/lock.h"
 
 namespace ringleader::ctl {
@@ -85,6 +87,24 @@ absl::Status ShowLock(Context& context, const LockTable& locks,
   return PrintNow(lock.holder.has_value() || !lock.waiters.empty() ? "\n" + table.Text() : "\n");
 }
 
+std::string HolderText(const Context& context, const std::optional<LockHolder>& holder) {
+  if (!context.is_json())
+    return holder ? absl::StrCat(holder->token, "\t", OnOneLine(holder->value), "\n") : "\n";
+  auto json = model::JsonWriter::Spaced();
+  json.Boolean("held", holder.has_value());
+  if (holder.has_value()) AddValue(json.Text("token", absl::StrCat(holder->token)), holder->value);
+  return json.Line();
+}
+
+absl::Status WatchLock(Context& context, const LockTable& locks,
+                       const LockTableArguments& arguments) {
+  WatchPrinter printer;
+  const WatchHandle watch = locks.Watch(
+      arguments.name,
+      printer.Callback([&context](const auto& holder) { return HolderText(context, holder); }));
+  return printer.AwaitEnd();
+}
+
 absl::Status BreakLock(Context& context, const LockTable& locks,
                        const LockTableArguments& arguments) {
   RETURN_IF_ERROR(locks.Break(arguments.name, arguments.breaking));
@@ -109,18 +129,23 @@ absl::Status PruneLocks(Context& context, const LockTable& locks,
 }  // namespace
 
 void AddLockTableCommands(CLI::App& app, Context& context) {
-  CLI::App* group = app.add_subcommand("locks", "List, show, break and prune locks");
+  CLI::App* group = app.add_subcommand("locks", "List, show, watch, break and prune locks");
   group->require_subcommand(1);
   const auto arguments = std::make_shared<LockTableArguments>();
   const auto add = [&](const char* name, decltype(&ListLocks) run, const char* description) {
     CLI::App* command = group->add_subcommand(name, description);
-    if (run == &ShowLock || run == &BreakLock)
+    if (run == &ShowLock || run == &WatchLock || run == &BreakLock)
       command->add_option("name", arguments->name, "The lock's name")->required();
     command->add_option("--table", arguments->table, "The table of locks")->capture_default_str();
     command->callback([&context, arguments, run] {
       context.run = [&context, arguments, run]() -> absl::Status {
+        std::optional<Interruption> interruption;
         ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
-        const absl::StatusOr<LockTable> locks = connection->OpenExistingLocks(arguments->table);
+        // The follower of an election may start before the first candidate.
+        const absl::StatusOr<LockTable> locks =
+            run == &WatchLock ? connection->OpenLocks(arguments->table)
+                              : connection->OpenExistingLocks(arguments->table);
+        if (run == &WatchLock) interruption.emplace();
         if (locks.ok()) return run(context, *locks, *arguments);
         if (KindOf(locks.status()) != ErrorKind::kTableNotFound) return locks.status();
         return MakeError(ErrorKind::kTableNotFound,
@@ -132,6 +157,9 @@ void AddLockTableCommands(CLI::App& app, Context& context) {
   };
   add("list", &ListLocks, "List the locks that are held, broken or waited for");
   add("show", &ShowLock, "Show the holder of a lock, and its waiters in their order");
+  add("watch", &WatchLock,
+      "Print the holder's token, a tab and its value, and then those of later holders. A free lock "
+      "is an empty line. It creates the table if that is missing");
   CLI::App* breaking = add("break", &BreakLock,
                            "Take a lock from its holder, and raise its token. The next holder "
                            "still waits for the old holder's term");

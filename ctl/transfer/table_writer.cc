@@ -7,6 +7,7 @@
 #include "client/protocol/table_description.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
+#include "ctl/transfer/bucket_records.h"
 
 namespace ringleader::ctl {
 
@@ -76,7 +77,7 @@ void TableWriter::Write(const DataFile& file, records::ReadBytes input,
       name, parallel_, write, [this](absl::string_view message) { Report("import", message); },
       [this](const ImportCounts& so_far) { bar_.Show(so_far.written, bytes_read_); }};
   importing.schema = schema_;
-  const auto reader = records::OpenRecords(std::move(input), std::move(options));
+  const auto reader = OpenRecordsFor(schema_, std::move(input), std::move(options));
   absl::Status status = reader.ok() ? ImportRecords(**reader, importing, counts_) : reader.status();
   status.Update(file.CheckCount(seen() - seen_before));
   if (status.ok()) return;

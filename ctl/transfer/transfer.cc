@@ -100,9 +100,10 @@ absl::Status RunImport(const Context& context, const ImportArguments& arguments)
 }
 
 void AddImportCommand(CLI::App& app, Context& context) {
-  CLI::App* importing = app.add_subcommand("import",
-                                           "Import items from JSON, CSV, Ion or a DynamoDB export. "
-                                           "Format and compression are detected");
+  CLI::App* importing = app.add_subcommand(
+      "import",
+      "Import items from JSON, CSV, Ion or a DynamoDB export, or the keys of Consul or etcd. "
+      "Format and compression are detected");
   auto in = std::make_shared<ImportArguments>();
   importing->add_option("table", in->table, "The table's name")->required();
   importing->add_option("file", in->paths,

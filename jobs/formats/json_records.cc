@@ -12,6 +12,7 @@
 #include "common/base/status.h"
 #include "jobs/formats/json_item.h"
 #include "jobs/formats/json_outline.h"
+#include "jobs/formats/key_exports.h"
 
 namespace ringleader::records {
 namespace {
@@ -19,6 +20,7 @@ namespace {
 constexpr int kProbedLinesMax = 1000;
 constexpr size_t kProbedListBytes = 4096;
 constexpr size_t kNestedListsMax = 3;
+constexpr int kKeyWarningsMax = 10;
 
 bool IsWriteRequestList(absl::string_view value) {
   if (!absl::ConsumePrefix(&value, "[")) return false;
@@ -26,7 +28,15 @@ bool IsWriteRequestList(absl::string_view value) {
   return !first.empty() && (first[0].name == "PutRequest" || first[0].name == "DeleteRequest");
 }
 
-bool HoldsItems(const JsonMember& member) {
+// The keys of Consul and etcd fit only a table with the key of a bucket.
+bool TakesExportedKeys(const ReadOptions& options) {
+  return options.partition_key == "key" && options.notation == Notation::kAuto;
+}
+
+bool HoldsItems(const JsonMember& member, const ReadOptions& options) {
+  if (member.name == kEtcdListName && TakesExportedKeys(options) &&
+      absl::StartsWith(member.value, "["))
+    return true;
   if (member.name == "RequestItems") return absl::StartsWith(member.value, "{");
   return (member.name == "Items" && absl::StartsWith(member.value, "[")) ||
          IsWriteRequestList(member.value);
@@ -36,7 +46,8 @@ bool HoldsItems(const JsonMember& member) {
 bool IsListEnvelope(absl::string_view text, const ReadOptions& options) {
   const std::vector<JsonMember> members = JsonMembers(text);
   return FindMember(members, options.partition_key).empty() &&
-         std::ranges::any_of(members, HoldsItems);
+         std::ranges::any_of(
+             members, [&options](const JsonMember& member) { return HoldsItems(member, options); });
 }
 
 // Takes an item out of the envelopes of DynamoDB's exports and write requests.
@@ -45,6 +56,14 @@ class JsonRecordParser {
   explicit JsonRecordParser(ReadOptions options) : options_(std::move(options)) {}
 
   Record Parse(uint64_t line, absl::string_view json) {
+    if (auto key = TakesExportedKeys(options_) ? ParseExportedKey(json) : std::nullopt) {
+      if (!key->warning.empty() && ++key_warnings_ <= kKeyWarningsMax) {
+        options_.warn(line, key->warning + (key_warnings_ == kKeyWarningsMax
+                                                ? "; further such keys are not named"
+                                                : ""));
+      }
+      return {.line = line, .item = std::move(key->item)};
+    }
     Record record{.line = line, .item = model::Item()};
     bool is_mixed = false;
     record.item = ParseJsonItem(Unwrap(json, record.deletes), options_.notation, &is_mixed);
@@ -84,6 +103,7 @@ class JsonRecordParser {
 
   const ReadOptions options_;
   bool has_warned_ = false;
+  int64_t key_warnings_ = 0;
 };
 
 class JsonLinesReader : public RecordReader {
@@ -191,7 +211,7 @@ class JsonDocumentReader : public RecordReader {
     text_.SkipSpace();
     while (text_.text().size() < kProbedListBytes && text_.Fill()) {
     }
-    if (closers_.size() < kNestedListsMax && HoldsItems({name, text_.text()})) {
+    if (closers_.size() < kNestedListsMax && HoldsItems({name, text_.text()}, parser_.options())) {
       if (IsWriteRequestList(text_.text()) && !table_.empty() && table_ != name) {
         return absl::InvalidArgumentError(
             absl::StrCat("it also has requests for another table, at line ", text_.line()));
@@ -202,8 +222,11 @@ class JsonDocumentReader : public RecordReader {
     }
     length = BufferValue(text_, parser_.options().record_bytes_max);
     if (!length.has_value()) return Malformed();
-    if ((name == "LastEvaluatedKey" || name == "NextToken") && !parser_.options().has_next_page &&
-        text_.text().substr(0, *length) != "null") {
+    const absl::string_view value = text_.text().substr(0, *length);
+    const bool has_more =
+        ((name == "LastEvaluatedKey" || name == "NextToken") && value != "null") ||
+        (name == "more" && value == "true" && TakesExportedKeys(parser_.options()));
+    if (has_more && !parser_.options().has_next_page) {
       parser_.options().warn(text_.line(),
                              "this is one page of a scan; the source table may have more items");
     }

@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -140,6 +141,35 @@ class CommandsTest(unittest.TestCase):
         self.ringctl("locks", "break", "list", *table, "--now")
         self.assertEqual(waiter.wait(WAIT_S), 0)
         self.assertEqual(self.ringctl("locks", "prune", *table, "--unused-s", "0"), b"1\n")
+
+    def test_an_election_is_followed_from_before_its_table_exists(self) -> None:
+        name = ("leader", "--table", "elections")
+        lines, objects = self.start("locks", "watch", *name), self.start("--output", "json", "locks", "watch", *name)
+        self.assertEqual((lines.stdout.readline(), objects.stdout.readline()), (b"\n", b'{"held": false}\n'))
+        holder = self.start("lock", *name, "--value", "10.0.0.1:80", "--", "sh", "-c",
+                            "echo $RINGLEADER_LOCK_TOKEN; exec sleep 600")
+        token = holder.stdout.readline().decode().strip()
+        self.assertEqual(lines.stdout.readline().decode(), f"{token}\t10.0.0.1:80\n")
+        self.assertEqual(json.loads(objects.stdout.readline()), {"held": True, "token": token, "value": "10.0.0.1:80"})
+        holder.terminate()
+        self.assertEqual(lines.stdout.readline(), b"\n")
+
+    def test_a_signal_ends_a_watch_and_releases_its_lease(self) -> None:
+        def stalls() -> float:
+            return self.cluster.metric("node-0", 'ringleader_cache_write_stall_seconds_count{cause="holder"')
+
+        self.ringctl("kv", "put", "left", "a", "1", "--ordered")
+        put = ("kv", "put", "left", "a", "2")
+        for words, write in ((("kv", "watch", "left", "a"), put), (("kv", "watch", "left", "a", "--prefix"), put),
+                             (("locks", "watch", "left"), ("lock", "left", "true"))):
+            for number in (signal.SIGTERM, signal.SIGINT):
+                watch = self.start(*words)
+                watch.stdout.readline()
+                before = stalls()
+                watch.send_signal(number)
+                self.assertEqual(watch.wait(WAIT_S), -number)
+                self.ringctl(*write)
+                self.assertEqual(stalls(), before, words)
 
     def test_the_registry_lists_the_live_services(self) -> None:
         web = self.start("web", "10.0.0.1:80", program="example-registry")

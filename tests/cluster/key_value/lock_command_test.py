@@ -12,7 +12,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, run_tests  # noqa: E402
+from cluster import BIN, Cluster, await_true, free_port, run_tests  # noqa: E402
 
 WAIT_S = 120
 RINGCTL = f"{BIN}/ringctl"
@@ -126,6 +126,18 @@ class LockCommandTest(unittest.TestCase):
         self.assertEqual(holder.wait(WAIT_S), 128 + signal.SIGTERM)
         self.ringctl(*attempt, "--conflict-exit-code", "75", "false", code=1)
         self.ringctl(*attempt, "--conflict-exit-code", "75", "--table", "?", "true", code=1)
+
+    def test_a_loss_and_an_error_can_have_their_own_exit_codes(self):
+        codes = ["--lost-exit-code", "76", "--error-exit-code", "77"]
+        self.ringctl("lock", "coded", *codes, "false", code=1)
+        self.ringctl("lock", "coded", *codes, "/missing/program", code=77)
+        self.ringctl("--coordinators", f"127.0.0.1:{free_port()}", "--timeout-ms", "300", "lock", "coded", *codes,
+                     "true", code=77)
+        holder = self.start("coded", *codes, "--term-s", "6", "--", "sh", "-c", "echo; exec sleep 600")
+        holder.stdout.readline()
+        self.ringctl("lock", "coded", *codes, "--wait-s", "0", "true", code=1)
+        self.ringctl("locks", "break", "coded")
+        self.assertEqual(holder.wait(WAIT_S), 76)
 
     def test_user_signals_reach_only_the_command(self):
         holder = self.start("signals", "--", "bash", "-c", """sleep 600 & trap 'echo one' USR1; trap 'echo two' USR2

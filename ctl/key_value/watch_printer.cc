@@ -1,0 +1,30 @@
+#include "ctl/key_value/watch_printer.h"
+
+#include <iostream>
+
+#include "client/errors.h"
+#include "common/base/status.h"
+#include "ctl/frame/interruption.h"
+#include "ctl/key_value/value_output.h"
+
+namespace ringleader::ctl {
+
+void WatchPrinter::Show(const absl::StatusOr<std::string>& text) {
+  if (client::IsTransient(text.status())) {
+    std::cerr << "ringctl: " << text.status().message() << "; retrying\n";
+    return;
+  }
+  const absl::Status status = text.ok() ? PrintNow(*text) : text.status();
+  const MutexLock lock(mutex_);
+  failure_.Update(status);
+}
+
+absl::Status WatchPrinter::AwaitEnd() {
+  for (;; BlockFor(std::chrono::milliseconds(50))) {
+    RETURN_IF_ERROR(Interruption::Check());
+    const MutexLock lock(mutex_);
+    RETURN_IF_ERROR(failure_);
+  }
+}
+
+}  // namespace ringleader::ctl

@@ -1,0 +1,83 @@
+#include "ctl/transfer/bucket_records.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/key_value/bucket_items.h"
+#include "common/base/status.h"
+#include "model/item_codec.h"
+
+namespace ringleader::ctl {
+namespace {
+
+using key_value::kBucketExpiry;
+using key_value::kBucketKey;
+using key_value::kBucketPartition;
+using key_value::kBucketPartitionValue;
+using key_value::kBucketValue;
+
+class BucketRecordReader : public records::RecordReader {
+ public:
+  BucketRecordReader(std::unique_ptr<records::RecordReader> reader, bool is_ordered,
+                     records::ReadOptions options)
+      : reader_(std::move(reader)), is_ordered_(is_ordered), warn_(std::move(options.warn)) {}
+
+  absl::StatusOr<std::optional<records::Record>> Next() override {
+    ASSIGN_OR_RETURN(std::optional<records::Record> record, reader_->Next());
+    if (record.has_value() && record->item.ok()) Fit(*record);
+    return record;
+  }
+
+ private:
+  void Fit(records::Record& record) {
+    Item& item = *record.item;
+    const AttributeValue partition = AttributeValue::String(kBucketPartitionValue);
+    const AttributeValue* const given = item.Find(kBucketPartition);
+    if (given == nullptr && is_ordered_) item.Set(kBucketPartition, partition);
+    if (given != nullptr && !is_ordered_ && *given == partition) item.Erase(kBucketPartition);
+    if (record.deletes || item.Find(kBucketValue) != nullptr) return;
+    const auto other = std::ranges::find_if(item, [](const model::Attribute& each) {
+      return each.name != kBucketKey && each.name != kBucketPartition && each.name != kBucketExpiry;
+    });
+    if (other == item.end()) {
+      item.Set(kBucketValue, AttributeValue::String(""));  // CSV leaves out an empty cell.
+    } else if (absl::EqualsIgnoreCase(other->name, kBucketValue)) {
+      model::Attribute renamed = *other;
+      item.Erase(renamed.name);
+      item.Set(kBucketValue, std::move(renamed.value));
+    } else if (!std::exchange(has_warned_, true)) {
+      warn_(record.line,
+            absl::StrCat("the record has '", model::Readable(other->name),
+                         "' but no 'value', which is the attribute that a bucket reads"));
+    }
+  }
+
+  const std::unique_ptr<records::RecordReader> reader_;
+  const bool is_ordered_;
+  const decltype(records::ReadOptions::warn) warn_;
+  bool has_warned_ = false;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<records::RecordReader>> OpenRecordsFor(
+    const model::TableSchema& schema, records::ReadBytes input, records::ReadOptions options) {
+  const auto is_text = [](const model::KeyAttribute& key, const char* name) {
+    return key.name == name && key.type == model::AttributeType::kString;
+  };
+  const model::KeySchema& key = schema.key;
+  const bool is_ordered = key.sort.has_value();
+  // Without the expiry attribute, it may be another table with such a key, such as an index of S3.
+  const bool is_bucket = schema.expiry_attribute == kBucketExpiry &&
+                         is_text(key.sort.value_or(key.partition), kBucketKey) &&
+                         (!is_ordered || is_text(key.partition, kBucketPartition));
+  if (!is_bucket) return records::OpenRecords(std::move(input), std::move(options));
+  options.partition_key = kBucketKey;
+  options.sort_key.clear();
+  ASSIGN_OR_RETURN(auto reader, records::OpenRecords(std::move(input), options));
+  return std::make_unique<BucketRecordReader>(std::move(reader), is_ordered, std::move(options));
+}
+
+}  // namespace ringleader::ctl

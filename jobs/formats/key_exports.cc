@@ -1,0 +1,105 @@
+#include "jobs/formats/key_exports.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/base/status.h"
+#include "jobs/formats/json_outline.h"
+#include "model/item_codec.h"
+#include "model/json.h"
+
+namespace ringleader::records {
+namespace {
+
+// The names of a record's members.
+struct KeyExportLayout {
+  absl::string_view key;
+  absl::string_view value;   // Base64; it is null or missing if the value is empty
+  absl::string_view mark;    // a number that each record has
+  absl::string_view lease;   // ties the key to a client
+  absl::string_view others;  // separated by spaces
+  bool has_encoded_key;
+};
+
+constexpr auto kKeyExportLayouts = std::to_array<KeyExportLayout>({
+    {"key", "value", "flags", "", "namespace partition", false},
+    {"Key", "Value", "Flags", "Session", "LockIndex CreateIndex ModifyIndex Namespace Partition",
+     false},
+    {"key", "value", "mod_revision", "lease", "create_revision version", true},
+});
+
+bool HasLayout(const std::vector<JsonMember>& members, const KeyExportLayout& layout) {
+  // The REST gateway of etcd quotes its numbers. DynamoDB JSON would have an object.
+  const absl::string_view mark = FindMember(members, layout.mark);
+  const bool is_number =
+      !mark.empty() && (absl::ascii_isdigit(mark[0]) || (layout.has_encoded_key && mark[0] == '"'));
+  if (!is_number || FindMember(members, layout.key).empty()) return false;
+  if (!layout.has_encoded_key && FindMember(members, layout.value).empty()) return false;
+  std::vector<absl::string_view> names = absl::StrSplit(layout.others, ' ');
+  names.insert(names.end(), {layout.key, layout.value, layout.mark, layout.lease});
+  return std::ranges::all_of(members, [&names](const JsonMember& member) {
+    return std::ranges::count(names, member.name) > 0;
+  });
+}
+
+// Parses one member at a time, because the Base64 of a large value exceeds the limit of an item.
+absl::StatusOr<std::string> ExportedBytes(const std::vector<JsonMember>& members,
+                                          absl::string_view name, bool is_encoded) {
+  const absl::string_view json = FindMember(members, name);
+  if (is_encoded && (json.empty() || json == "null")) return "";
+  ASSIGN_OR_RETURN(const model::Item parsed,
+                   model::ItemFromPlainJson(absl::StrCat("{\"text\":", json, "}")));
+  const model::AttributeValue* const text = parsed.Find("text");
+  std::string bytes;
+  if (text != nullptr && text->is_string() && !is_encoded) return text->bytes();
+  if (text != nullptr && text->is_string() && absl::Base64Unescape(text->bytes(), &bytes))
+    return bytes;
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the record looks like a key of Consul or etcd, but its \"", name, "\" is not ",
+      is_encoded ? "Base64" : "a string", "; `--notation plain` stores records as they are"));
+}
+
+absl::StatusOr<model::Item> ExportedItem(const std::vector<JsonMember>& members,
+                                         const KeyExportLayout& layout) {
+  ASSIGN_OR_RETURN(std::string key, ExportedBytes(members, layout.key, layout.has_encoded_key));
+  if (!model::IsUtf8(key)) {
+    return absl::InvalidArgumentError(absl::StrCat("the key ", absl::CHexEscape(key),
+                                                   " is not UTF-8, as that of a bucket must be"));
+  }
+  ASSIGN_OR_RETURN(std::string value, ExportedBytes(members, layout.value, /*is_encoded=*/true));
+  model::Item item;
+  item.Set("key", model::AttributeValue::String(std::move(key)));
+  item.Set("value", model::AttributeValue::Binary(std::move(value)));
+  return item;
+}
+
+}  // namespace
+
+std::optional<ExportedKey> ParseExportedKey(absl::string_view json) {
+  const std::vector<JsonMember> members = JsonMembers(json);
+  const auto* const layout = std::ranges::find_if(
+      kKeyExportLayouts, [&members](const auto& each) { return HasLayout(members, each); });
+  if (layout == kKeyExportLayouts.end() || JsonValueLength(json) != json.size())
+    return std::nullopt;
+  ExportedKey exported{ExportedItem(members, *layout), ""};
+  if (!exported.item.ok()) return exported;
+  const auto is_set = [&members](absl::string_view name) {
+    return FindMember(members, name).find_first_not_of("0\"") != absl::string_view::npos;
+  };
+  const std::string key = model::Readable(exported.item->Find("key")->bytes());
+  if (is_set(layout->lease)) {
+    exported.warning = absl::StrCat("the key ", key,
+                                    " has a lease or a session, and is stored without a lifetime");
+  } else if (!layout->has_encoded_key && is_set(layout->mark)) {
+    exported.warning = absl::StrCat("the key ", key, " is stored without its flags");
+  }
+  return exported;
+}
+
+}  // namespace ringleader::records

@@ -1,0 +1,28 @@
+// Reads the JSON in which Consul and etcd export their keys. Thread-safe.
+#ifndef RINGLEADER_JOBS_FORMATS_KEY_EXPORTS_H_
+#define RINGLEADER_JOBS_FORMATS_KEY_EXPORTS_H_
+
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "model/item.h"
+
+namespace ringleader::records {
+
+// The member of `etcdctl get -w json` that lists the keys.
+inline constexpr absl::string_view kEtcdListName = "kvs";
+
+struct ExportedKey {
+  absl::StatusOr<model::Item> item;  // the string `key` and the binary `value`, as in a bucket
+  std::string warning;               // if the record has something that the item cannot hold
+};
+
+// Returns nothing unless the object has exactly the members of a key in `consul kv export`, in
+// Consul's HTTP API or in etcd's JSON.
+std::optional<ExportedKey> ParseExportedKey(absl::string_view json);
+
+}  // namespace ringleader::records
+
+#endif  // RINGLEADER_JOBS_FORMATS_KEY_EXPORTS_H_
