@@ -10,6 +10,12 @@ require (
 )
 
 require (
+	github.com/aws/aws-sdk-go-v2 v1.43.6 // indirect
+	github.com/aws/aws-sdk-go-v2/service/dynamodb v1.63.3 // indirect
+	github.com/aws/smithy-go v1.27.8 // indirect
+)
+
+require (
 	github.com/antithesishq/antithesis-sdk-go v0.9.0-default-no-op // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/cenkalti/backoff/v5 v5.0.3 // indirect
@@ -74,5 +80,8 @@ require (
 	google.golang.org/protobuf v1.36.11 // indirect
 	gopkg.in/natefinch/lumberjack.v2 v2.2.1 // indirect
 	k8s.io/utils v0.0.0-20260108192941-914a6e750570 // indirect
+	ringleader.invalid/ringleader.git/client/go v0.0.0
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
+
+replace ringleader.invalid/ringleader.git/client/go => ../../../client/go

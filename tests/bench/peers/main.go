@@ -3,6 +3,7 @@
 //	peers etcd FLAGS...                                            etcd's own command line
 //	peers nats CONFIG                                              one NATS server
 //	peers load STORE ENDPOINTS put|get KEYS OUTSTANDING SECONDS BYTES  a closed loop; prints JSON
+//	peers time STORE ENDPOINTS watchers|prefix|lock                times a watch or a lock; prints JSON
 //
 // With 0 seconds, the load puts every key once.
 package main
@@ -27,6 +28,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdmain"
+	"ringleader.invalid/ringleader.git/client/go/kv"
 )
 
 type store struct{ put, get func(key string) error }
@@ -43,6 +45,15 @@ func openEtcd(endpoints string, value []byte) store {
 	return store{
 		put: func(key string) error { _, err := client.Put(context.Background(), key, string(value)); return err },
 		get: func(key string) error { _, err := client.Get(context.Background(), key); return err },
+	}
+}
+
+func openRingleader(endpoints string, value []byte) store {
+	ctx := context.Background()
+	bucket := must(must(kv.Connect(kv.Options{Addresses: strings.Split(endpoints, ",")})).Bucket(ctx, "bench"))
+	return store{
+		put: func(key string) error { return bucket.Put(ctx, key, value) },
+		get: func(key string) error { _, err := bucket.Get(ctx, key); return err },
 	}
 }
 
@@ -113,8 +124,10 @@ func main() {
 		running.ConfigureLogger()
 		running.Start()
 		running.WaitForShutdown()
+	case "time":
+		timeCoordination(os.Args[2], os.Args[3], os.Args[4])
 	case "load":
-		open := map[string]func(string, []byte) store{"etcd": openEtcd, "nats": openNats}[os.Args[2]]
+		open := map[string]func(string, []byte) store{"etcd": openEtcd, "nats": openNats, "ringleader": openRingleader}[os.Args[2]]
 		opened := open(os.Args[3], make([]byte, number(8)))
 		load(map[string]func(string) error{"put": opened.put, "get": opened.get}[os.Args[4]], number(5), number(6), number(7))
 	}

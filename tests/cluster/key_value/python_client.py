@@ -14,7 +14,7 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
-sys.path += [str(HERE.parent / folder) for folder in ("", "dynamodb", "gateways", "standalone")]
+sys.path += [str(HERE.parent / folder) for folder in ("", "dynamodb", "gateways", "sdk_cache", "standalone")]
 from cluster import ROOT, await_true  # noqa: E402
 from endpoint import isolate_environment  # noqa: E402
 from suite import install_requirements  # noqa: E402

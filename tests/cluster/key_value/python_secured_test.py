@@ -2,8 +2,6 @@
 
 import json
 import os
-import re
-import shutil
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -13,8 +11,9 @@ from python_client import WAIT_S, state_where, until
 
 import grpc
 import ringleader
-from cluster import ROOT, Cluster, free_port, run_tests
+from cluster import Cluster, run_tests
 from gateway_process import Gateway
+from grpc_balancer import start_balancer
 from ringleader import AccessDeniedError, Credentials
 
 
@@ -48,21 +47,8 @@ class SecuredTest(unittest.TestCase):
         key = json.loads(self.cluster.ringctl("iam", "create-access-key", "--user-name", name).stdout)["AccessKey"]
         return Credentials(key["AccessKeyId"], key["SecretAccessKey"])
 
-    def start_balancer(self):
-        """Runs the sections for gRPC of the compose cluster's configuration on loopback, and returns their address."""
-        folder, address = Path(ROOT, "deploy/haproxy"), f"127.0.0.1:{free_port()}"
-        text = (folder / "haproxy.cfg").read_text().partition("\nresolvers ")[0]
-        text += (folder / "coordinators.cfg").read_text().partition("\nlisten ")[0].replace(":7000\n", f"{address}\n")
-        check = self.cluster.admin_address("coordinator-0").split(":")[1]
-        text = re.sub(r"server-template .*", f"server coordinator {self.cluster.coordinators} port {check}", text)
-        Path(self.cluster.directory, "haproxy.cfg").write_text(re.sub(r"  (user|group) haproxy\n", "", text))
-        shutil.copy(folder / "after-reload.lua", self.cluster.directory)
-        self.cluster.commands["haproxy"] = ["/usr/sbin/haproxy", "-db", "-f", f"{self.cluster.directory}/haproxy.cfg"]
-        self.cluster.start("haproxy")
-        return address
-
     def test_each_kind_of_call_works_at_each_kind_of_address(self):
-        for address in (*self.addresses, self.start_balancer()):
+        for address in (*self.addresses, start_balancer(self.cluster)):
             with self.subTest(address):
                 kv = self.connect(address)
                 bucket = kv.bucket("config", ordered=True)

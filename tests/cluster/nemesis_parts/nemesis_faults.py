@@ -378,7 +378,7 @@ class ClientPause(Fault):
 
     def begin(self):
         name, = self.take_client()
-        self.stopped = (self.world.clients[name].process, self.world.key_value.processes[name])
+        self.stopped = (self.world.clients[name].process, *self.world.key_value.workers[name].values())
         for process in self.stopped:
             os.kill(process.pid, signal.SIGSTOP)
         return f"pause of the {name}"

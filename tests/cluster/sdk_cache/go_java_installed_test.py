@@ -17,9 +17,7 @@ import boto3
 from applications import HERE, WAIT_S, blocks, create_table
 from cluster import BIN, ROOT, await_true, free_port
 from one_process import OneProcess
-from toolchains import JDK, LIST_LIBRARIES, go, go_root, java, java_libraries, maven, run
-
-MODULE = "ringleader.invalid/ringleader.git/client/go"
+from toolchains import GO_IMPORT, JDK, LIST_LIBRARIES, go, go_root, java, java_libraries, maven, run
 
 
 def fetch(address, path, body=None):
@@ -58,9 +56,9 @@ class InstalledTest(unittest.TestCase):
 
     def go_project(self, name):
         folder = shutil.copytree(f"{ROOT}/examples/go", self.scratch / name)
-        go("mod", "edit", f"-replace={MODULE}={ROOT}/client/go", folder=folder)
+        go("mod", "edit", f"-replace={GO_IMPORT}={ROOT}/client/go", folder=folder)
         go("mod", "download", folder=folder)
-        go("mod", "edit", f"-dropreplace={MODULE}", f"-droprequire={MODULE}", folder=folder)
+        go("mod", "edit", f"-dropreplace={GO_IMPORT}", f"-droprequire={GO_IMPORT}", folder=folder)
         return folder
 
     def write_snippets(self, language, target):

@@ -3,11 +3,11 @@
 import unittest
 
 from conformance import suite_for
-from toolchains import DRIVER_SOURCES, go
+from toolchains import DRIVER_SOURCES, GO_IMPORT, go
 
 globals().update(suite_for("go"))
 
 
 class UnitTest(unittest.TestCase):
     def test_the_module(self):
-        self.assertIn("--- PASS", go("test", "-race", "-v", "ringleader.invalid/...", folder=DRIVER_SOURCES / "go"))
+        self.assertIn("--- PASS", go("test", "-race", "-v", GO_IMPORT, folder=DRIVER_SOURCES / "go"))

@@ -17,6 +17,7 @@ from typing import Any
 from cluster import BIN, ROOT
 
 GO_VERSION = "1.26.8"
+GO_IMPORT = "ringleader.invalid/ringleader.git/client/go"
 ARCHITECTURE = {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
 JDK = Path(f"/usr/lib/jvm/java-17-openjdk-{ARCHITECTURE}")
 # These options make a short-lived program start with less processor time.
