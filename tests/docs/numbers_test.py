@@ -92,7 +92,7 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("beyond {} caching clients of one node, beyond {}", "node/lease/cache_sessions.h sessions_max",
          f"{WATCH} kWatchCacheBytes"),
         ("A watched prefix may have {}", f"{WATCH} kWatchedBytesMax"),
-        ("which is {} unless `LockOptions`", "client/include/ringleader/lock.h term 0.001"),
+        ("which is {} unless an option", "client/include/ringleader/lock.h term 0.001"),
         ("After {} failed attempts", f"{WATCH} kTornReadsMax"),
         ("polls every {}", f"{WATCH} kUnleasedPauseMax"),
         ("not used for {}", "ctl/key_value/lock_table.cc unused_s"),

@@ -2,6 +2,7 @@
 
 tests/compose/up_test.sh covers deploy/up and deploy/down, and tests/compose/entrance_test.py the part on compose.
 snippets_test.py compiles the C++ example, and tests/packages/packages_test.py runs it.
+tests/cluster/key_value/python_installed_test.py runs the example of the Python package.
 """
 
 import os
@@ -37,7 +38,8 @@ class ReadmeTest(unittest.TestCase):
     def store_the_theme(self, coordinators: str, dynamodb: str, redis: str) -> None:
         """Runs the put and the get of each interface, with the test's addresses in place of the usual ones."""
         self.assertEqual(self.run_script(coordinators, example("README.md", "ringctl kv")), "dark")
-        (program,) = re.findall(r"^```python\n(.*?)^```", (ROOT / "README.md").read_text(encoding="utf-8"), re.M | re.S)
+        readme = (ROOT / "README.md").read_text(encoding="utf-8")
+        (program,) = re.findall(r"^```python\n(import boto3\n.*?)^```", readme, re.M | re.S)
         self.assertIn("127.0.0.1:8000", program)
         program = program.replace("127.0.0.1:8000", dynamodb)
         reader = re.sub(r"(?m)^.*put_item.*$", "", program).replace('["value"]', '["value"].value')

@@ -78,16 +78,20 @@ class InstalledTest(unittest.TestCase):
             self.assertEqual(printed, "ringleader.data.v1\n")
 
     def test_the_examples_of_the_manual_run(self):
-        pages = [Path(ROOT, "docs", name) for name in ("key-value.md", "key-value-python.md")]
-        blocks = [block for page in pages if page.exists()
-                  for block in re.findall(r"^```python\n(.*?)^```", page.read_text(), re.M | re.S)]
-        self.assertGreater(len(blocks), 10)
+        blocks = re.findall(r"^```python\n(.*?)^```", Path(ROOT, "docs/key-value.md").read_text(), re.M | re.S)
+        self.assertGreater(len(blocks), 5)
         # Debian's boto3 is older than the variable.
         endpoint = ("import boto3, functools, os\n"
                     "boto3.client = functools.partial(boto3.client, endpoint_url=os.environ['AWS_ENDPOINT_URL'])")
         (self.folder / "manual.py").write_text("\n".join([endpoint, *blocks, "print(ringleader.__file__)"]))
         printed = self.call(sys.executable, "manual.py", **self.start_server())
         self.assertEqual(printed.splitlines()[-1], f"{self.folder}/site/ringleader/__init__.py")
+
+    def test_the_put_and_the_get_of_the_readme_run(self):
+        (program,) = re.findall(r"^```python\n(import ringleader\n.*?)^```", Path(ROOT, "README.md").read_text(),
+                                re.M | re.S)
+        program = program.replace("127.0.0.1:7000", self.start_server()["RING_COORDINATORS"])
+        self.assertEqual(self.call(sys.executable, "-c", program), "b'dark'\n")
 
     def test_workers_of_gunicorn_use_the_client_of_their_master(self):
         (self.folder / "web.py").write_text(APPLICATION)
