@@ -1,15 +1,28 @@
 """Forks many times while threads make calls, and while it has a watch, a lock and a kept key."""
 
 import asyncio
+import contextlib
 import faulthandler
 import os
 import sys
 import threading
 import time
+from pathlib import Path
 
 import ringleader
 
 FORKS = 30
+risky_forks = []
+
+
+def note_native_threads() -> None:
+    """Runs after the client's own hook, which `connect` registers later. Python's threads keep the program's name."""
+    with contextlib.suppress(OSError):
+        if len(names := {path.read_text() for path in Path("/proc/self/task").glob("*/comm")}) > 1:
+            risky_forks.append(names)
+
+
+os.register_at_fork(before=note_native_threads)
 kv = ringleader.connect(sys.argv[1], timeout=60)
 bucket = kv.bucket("forks")
 statuses: list[object] = []
@@ -47,6 +60,8 @@ for number in range(FORKS):
         sys.exit()  # This runs the exit handlers, as a worker of gunicorn does.
     assert (status := os.waitpid(child, 0)[1]) == 0, f"child {number} ended with {status}"
 assert all(caller.is_alive() for caller in callers) and not statuses, statuses
+# A child hangs if one of gRPC's threads holds a mutex at the fork. The client waits for them, but only for a second.
+assert len(risky_forks) < FORKS / 5, risky_forks
 stop.set()
 for caller in callers:
     caller.join()

@@ -6,6 +6,7 @@ retried on new channels.
 `guard` protects the channels of all clients. It is held during a fork, and never during a call.
 """
 
+import contextlib
 import os
 import threading
 import time
@@ -28,6 +29,7 @@ _OPTIONS = [
     ("grpc.use_local_subchannel_pool", 1),
 ]
 _FORK_WAITS_S = 1
+_GRPC_THREADS = ("grpc_", "event_engine", "lifeguard", "timer_manager", "default-executo", "resolver-execut")
 _SERVICE = messages.DESCRIPTOR.services_by_name["KeyValue"]
 
 
@@ -37,6 +39,15 @@ def read_certificates(folder: str) -> tuple[bytes, bytes]:
         return Path(folder, "ca.pem").read_bytes(), Path(folder, "identity.pem").read_bytes()
     except OSError as error:
         raise ValidationError(f"certificates must be the folder `client` of `ringctl security init`: {error}") from None
+
+
+def _has_grpc_threads() -> bool:
+    """Returns False on a system without Linux's /proc."""
+    for name in Path("/proc/self/task").glob("*"):
+        with contextlib.suppress(OSError):
+            if (name / "comm").read_text(errors="replace").startswith(_GRPC_THREADS):
+                return True
+    return False
 
 
 class Channel:
@@ -55,6 +66,7 @@ class Channel:
         self.calls: dict[object, Any] = {}
         self.has_answered = self.is_retired = self.is_closed = False
         process.channels.add(self)
+        process.has_started_grpc = True
 
     def stub(self, method: str) -> Any:
         """Returns the callable of a method, which takes a serialized request."""
@@ -105,6 +117,7 @@ class _Process:
         self._inherited.append(self.channels)
         self.channels = set()
         self.retired: set[Channel] = set()
+        self.has_started_grpc = False  # since the last fork
         self.guard = threading.RLock()
 
     def close_idle(self) -> None:
@@ -119,6 +132,12 @@ class _Process:
         for channel in list(self.channels):
             channel.drain(deadline)
             channel.close()
+        # gRPC shuts down in the background after its last channel. A child would wait for ever for a mutex that one
+        # of those threads holds. They stay if the program has channels of its own.
+        deadline = time.monotonic() + _FORK_WAITS_S
+        while self.has_started_grpc and _has_grpc_threads() and time.monotonic() < deadline:
+            time.sleep(0.001)
+        self.has_started_grpc = False
 
     def after_fork_in_parent(self) -> None:
         self.guard.release()
