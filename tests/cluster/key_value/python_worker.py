@@ -119,8 +119,9 @@ def main() -> None:
     start(worker.watch_counter, "k", 0.3)
     start(worker.watch_counter, "q", 0)
     start(worker.watch_pair)
-    loops = [start(worker.repeat, *step) for step in ((worker.compare_and_set, 2), (worker.increment, 3),
-                                                      (worker.write_pair, 4), (worker.read_pair, 1), (worker.hold, 0.2))]
+    pauses_max_s = {worker.compare_and_set: 2, worker.increment: 3, worker.write_pair: 4, worker.read_pair: 1,
+                    worker.hold: 0.2}
+    loops = [start(worker.repeat, *step) for step in pauses_max_s.items()]
     sys.stdin.read()
     worker.stopped.set()
     for loop in loops:

@@ -64,7 +64,8 @@ class KeyValueLoad:
 
     def check_alive(self) -> None:
         for number, process in self.running().items():
-            assert process.poll() is None, f"a {self.languages[number]} key-value worker ended with {process.returncode}"
+            code = process.poll()
+            assert code is None, f"a key-value worker in {self.languages[number]} ended with {code}"
 
     def lines(self) -> list[str]:
         """Leaves out a line that is still being written."""

@@ -87,7 +87,7 @@ class Channel:
         self.is_closed = True
         while None in list(self.calls.values()) and time.monotonic() < deadline:
             time.sleep(0.001)
-        for handle in filter(None, list(self.calls.values())):
+        for handle in [handle for handle in list(self.calls.values()) if handle]:
             handle.cancel()
         # The thread that polls for those calls ends after their last event. gRPC has no public way to see that.
         polling = getattr(self._channel, "_call_state", None)
