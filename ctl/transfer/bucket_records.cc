@@ -1,13 +1,9 @@
 #include "ctl/transfer/bucket_records.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "client/key_value/bucket_items.h"
 #include "common/base/status.h"
-#include "model/item_codec.h"
 
 namespace ringleader::ctl {
 namespace {
@@ -37,21 +33,11 @@ class BucketRecordReader : public records::RecordReader {
     const AttributeValue* const given = item.Find(kBucketPartition);
     if (given == nullptr && is_ordered_) item.Set(kBucketPartition, partition);
     if (given != nullptr && !is_ordered_ && *given == partition) item.Erase(kBucketPartition);
-    if (record.deletes || item.Find(kBucketValue) != nullptr) return;
-    const auto other = std::ranges::find_if(item, [](const model::Attribute& each) {
-      return each.name != kBucketKey && each.name != kBucketPartition && each.name != kBucketExpiry;
-    });
-    if (other == item.end()) {
-      item.Set(kBucketValue, AttributeValue::String(""));  // CSV leaves out an empty cell.
-    } else if (absl::EqualsIgnoreCase(other->name, kBucketValue)) {
-      model::Attribute renamed = *other;
-      item.Erase(renamed.name);
-      item.Set(kBucketValue, std::move(renamed.value));
-    } else if (!std::exchange(has_warned_, true)) {
+    const bool lacks_value =
+        !record.deletes && item.Find(kBucketKey) != nullptr && item.Find(kBucketValue) == nullptr;
+    if (lacks_value && !std::exchange(has_warned_, true))
       warn_(record.line,
-            absl::StrCat("the record has '", model::Readable(other->name),
-                         "' but no 'value', which is the attribute that a bucket reads"));
-    }
+            "the record has no attribute 'value', which is the one that a bucket reads");
   }
 
   const std::unique_ptr<records::RecordReader> reader_;
@@ -76,6 +62,7 @@ absl::StatusOr<std::unique_ptr<records::RecordReader>> OpenRecordsFor(
   if (!is_bucket) return records::OpenRecords(std::move(input), std::move(options));
   options.partition_key = kBucketKey;
   options.sort_key.clear();
+  options.value_column = kBucketValue;
   ASSIGN_OR_RETURN(auto reader, records::OpenRecords(std::move(input), options));
   return std::make_unique<BucketRecordReader>(std::move(reader), is_ordered, std::move(options));
 }

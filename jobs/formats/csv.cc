@@ -116,6 +116,9 @@ class CsvReader : public RecordReader {
 
   // A quoted export quotes an empty string, and writes nothing for a missing attribute.
   bool IsMissing(size_t column, const Cell& cell) const {
+    if (header_.origin == CsvHeader::Origin::kOther && !options_.value_column.empty() &&
+        column < header_.columns.size() && header_.columns[column].name == options_.value_column)
+      return false;
     return cell.text.empty() &&
            !(is_quoted_export() && cell.is_quoted && column < header_.columns.size() &&
              !TypeOf(header_.columns[column]).has_value());

@@ -162,6 +162,7 @@ std::optional<CsvHeader> TakeCsvHeader(TextInput& text, const ReadOptions& optio
   // In an export, a name in another letter case is another attribute.
   if (header.origin == CsvHeader::Origin::kOther) {
     for (const auto& [name, type] : options.column_types) MatchLetterCase(name, header);
+    if (!options.value_column.empty()) MatchLetterCase(options.value_column, header);
   }
   if (header.origin != CsvHeader::Origin::kOther && !options.sort_key.empty())
     MatchLetterCase(options.sort_key, header);

@@ -44,6 +44,8 @@ struct ReadOptions {
   // A CSV cell such as '+1 in a column without a stated type breaks its record, because its
   // apostrophe may only guard it from a spreadsheet.
   bool doubts_apostrophes = false;
+  // Outside an export, this CSV column may have any letter case, and its empty cell is a string.
+  std::string value_column = {};
 
   // Sets the names of the keys and of the expiry attribute, and the types of all key columns.
   void UseKeysOf(const model::TableSchema& schema);
