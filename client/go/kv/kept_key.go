@@ -12,7 +12,7 @@ import (
 	"ringleader.invalid/ringleader.git/client/go/kv/kvpb"
 )
 
-// KeptKey is a key that lives while this client renews it, also through an outage. It is lost if another client writes
+// KeptKey is a key that lives while this client renews it, also through an outage. It is lost if another client puts
 // it.
 type KeptKey struct {
 	claim
@@ -43,8 +43,8 @@ func (b *Bucket) Keep(ctx context.Context, key string, value []byte, term time.D
 func (k *KeptKey) maintain(due time.Time) {
 	for sleep(k.held, time.Until(due)) {
 		due, k.request.Call = time.Now().Add(k.term/3), newCall()
-		// A renewal that arrives after the deletion fails, so the release may cancel one.
-		err := k.client.callWithin(k.held, kvpb.KeyValue_Keep_FullMethodName, k.request, &kvpb.Done{},
+		// A renewal stores a missing key again, so the deletion must wait for its answer.
+		err := k.client.callWithin(context.Background(), kvpb.KeyValue_Keep_FullMethodName, k.request, &kvpb.Done{},
 			min(k.term, k.client.timeout), k.attemptTimeout())
 		if errors.Is(err, ErrUnknownOutcome) {
 			due = time.Now().Add(k.client.servers.pause(math.MaxInt))

@@ -108,6 +108,25 @@ func TestACanceledWaitUnlocksItsOffer(t *testing.T) {
 	equal(t, []uint64{requests[kvpb.UnlockRequest](server, "Unlock")[0].Holding.Holder}, 7)
 }
 
+func TestAKeptKeyIsDeletedAfterTheRenewalInFlight(t *testing.T) {
+	t.Parallel()
+	fed := make(chan any, 1)
+	server, bucket := connect(t, patience, scripts{"Keep": {{done}, {fed}}})
+	kept := must(bucket.Keep(t.Context(), "k", nil, 15*time.Second))
+	until(t, func() bool { return len(server.received()) > 1 })
+	go kept.Release()
+	time.Sleep(time.Second)
+	equal(t, slices.Compact(server.methods()), "Keep")
+	fed <- codes.FailedPrecondition
+	until(t, func() bool { return slices.Contains(server.methods(), "Delete") })
+}
+
+func TestAReleaseReportsALossThatNoRenewalHasNoticed(t *testing.T) {
+	t.Parallel()
+	_, bucket := connect(t, patience, scripts{"Lock": {{offer}}, "Unlock": {{codes.FailedPrecondition}}})
+	hasKinds(t, must(bucket.client.Lock(t.Context(), "job", Term(time.Hour))).Release(), ErrLost)
+}
+
 func TestAKeptKeyOutlastsAnOutageAndIsDeletedByItsOwner(t *testing.T) {
 	t.Parallel()
 	server, bucket := connect(t, patience, scripts{"Keep": {{done}, {codes.Unavailable}}})

@@ -211,6 +211,10 @@ class LockTest(ScriptedTest):
         self.assertFalse(lock.is_held())
         self.assertLessEqual(len(self.server.requests("Renew")), 2)
 
+    def test_a_release_reports_a_loss_that_no_renewal_has_noticed(self):
+        lock = self.connect(Lock=[OFFER], Unlock=[Code.FAILED_PRECONDITION]).lock("job", term=3600)
+        self.assertRaises(ringleader.LostError, lock.release)
+
     def test_a_cancelled_wait_unlocks_its_offer(self):
         self.connect(Lock=[OFFER], Renew=[Code.UNAVAILABLE])
 

@@ -113,7 +113,7 @@ class Bucket(operations.BucketBase):
         return Watch(PrefixFollower(self._connection, self.name, prefix, on_status))
 
     def keep(self, key: str, value: Data, *, term: Duration = 10, on_lost: OnLost | None = None) -> KeptKey:
-        """Stores a key that lives while this process renews it. It is lost if another client writes it."""
+        """Stores a key that lives while this process renews it. It is lost if another client puts it."""
         return KeptKey(KeyClaim(self._connection, self.name, key, value, term, on_lost))
 
 

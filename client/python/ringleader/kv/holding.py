@@ -55,8 +55,9 @@ class Claim(Task):
                     notify(self._on_lost, lost)
         try:
             self.give_up()
-        except ConditionFailedError:
-            pass  # It already belongs to another client.
+        except ConditionFailedError as error:
+            if not self.ended.done():
+                self.ended.set_exception(LostError(f"{self._subject} was lost before its release: {error}"))
         except Error as error:
             log.warning("%s may not have been released, and then ends with its term: %s", self._subject, error)
 
