@@ -91,6 +91,7 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
          f"{TRANSACTION} item_bytes_max"),
         ("beyond {} caching clients of one node, beyond {}", "node/lease/cache_sessions.h sessions_max",
          f"{WATCH} kWatchCacheBytes"),
+        ("Above {}, that read", f"{WATCH} kSmallPrefixBytesMax"),
         ("A watched prefix may have {}", f"{WATCH} kWatchedBytesMax"),
         ("which is {} unless an option", "client/include/ringleader/lock.h term 0.001"),
         ("After {} failed attempts", f"{WATCH} kTornReadsMax"),
