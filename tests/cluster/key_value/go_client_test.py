@@ -98,7 +98,8 @@ class InstalledTest(unittest.TestCase):
         (folder / "main.go").write_text(source)
         go("mod", "init", name, folder=folder)
         go("mod", "edit", f"-replace={GO_IMPORT}=../ringleader-go", folder=folder)
-        go("get", f"{GO_IMPORT}/kv@v0.0.0", folder=folder)
+        go("get", f"{GO_IMPORT}@v0.0.0", folder=folder)
+        go("mod", "tidy", folder=folder)
         go("build", "-race", folder=folder)
         return folder / name
 
