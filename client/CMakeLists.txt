@@ -20,12 +20,18 @@ ringleader_library(cached_reads
 target_include_directories(ringleader_cached_reads PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 
+# Tables, buckets, watches and locks over any RequestClient. The gateways' key-value service uses them too.
+file(GLOB handles_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} table/*.cc key_value/*.cc
+  bucket_format.cc client.cc client_request.cc cluster_clock.cc key_value_runtime.cc prefix_state.cc request_client.cc
+  table_messages.cc watched_reads.cc)
+ringleader_library(handles SOURCES ${handles_sources} DEPS ringleader::cached_reads)
+
 # The library: the public interface over the router, and gRPC.
-file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc table/*.cc key_value/*.cc)
-list(REMOVE_ITEM sources ${cached_reads_sources})
+file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
+list(REMOVE_ITEM sources ${cached_reads_sources} ${handles_sources})
 ringleader_library(client
   SOURCES ${sources}
-  DEPS ringleader::routing ringleader::cached_reads ringleader::grpc_network)
+  DEPS ringleader::handles ringleader::routing ringleader::cached_reads ringleader::grpc_network)
 target_include_directories(ringleader_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 
@@ -51,7 +57,7 @@ set_target_properties(board_addon PROPERTIES SUFFIX .node)
 # cmake --install build --component client: headers, static libraries, and find_package(ringleader).
 # The public headers use the model's. Installed, these are ringleader/model/..., so that a program's own model/ and the
 # system's <error.h> stay what they are.
-set(installed ringleader_client ringleader_routing ringleader_cached_reads ringleader_item_cache ringleader_model ringleader_common ringleader_proto ringleader_grpc_network ringleader_tls)
+set(installed ringleader_client ringleader_handles ringleader_routing ringleader_cached_reads ringleader_item_cache ringleader_model ringleader_common ringleader_proto ringleader_grpc_network ringleader_tls)
 foreach(library ${installed})
   string(REPLACE ringleader_ "" exported ${library})
   set_target_properties(${library} PROPERTIES EXPORT_NAME ${exported})

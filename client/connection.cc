@@ -97,8 +97,7 @@ RouterOptions RouterOptionsOf(const ClientOptions& options) {
 Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> network,
                        Threads& threads, Clock& clock, Random random, const CacheOptions& cache,
                        const CacheLaneOptions& lane)
-    : name_(cache.name),
-      next_request_id_(Random(random).Next()),
+    : next_request_id_(Random(random).Next()),
       network_(std::move(network)),
       executor_(threads.Start("ring-client")) {
   if (cache.bytes_max != 0) {
@@ -113,9 +112,10 @@ Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> ne
   router_->AskForTablesBy(AskMetadataLeader(*admin_));
   watcher_ = std::make_shared<MapWatcher>(router_->live_map(), router_->options().coordinators,
                                           *network_, *executor_, random.Fork());
-  key_value_ = std::make_shared<key_value::Runtime>(*this, *network_, threads, clock,
-                                                    next_request_id_.load());
-  watcher_->Observe([this](const auto& update) { key_value_->NoteMapUpdate(update.status()); });
+  key_value_ = std::make_shared<key_value::Runtime>(
+      key_value::Runtime::Parts{*executor_, *router_, *network_, threads, clock}, cache.name,
+      next_request_id_.load());
+  watcher_->Observe([this](const auto& update) { key_value_->NoteMapUpdate(update); });
   executor_->Post([watcher = watcher_] { watcher->Start(); });
   if (cache.bytes_max == 0) return;
   if (cache.on_invalidated) notices_ = threads.Start("ring-notices");
@@ -223,26 +223,6 @@ std::vector<data::v1::Response> Connection::ExecuteAndWait(
   Awaited<std::vector<data::v1::Response>> awaited;
   ExecuteAll(std::move(requests), awaited.Done());
   return awaited.Wait();
-}
-
-void Connection::ExecuteAll(std::vector<data::v1::Request> requests,
-                            absl::AnyInvocable<void(std::vector<data::v1::Response>)> done) {
-  if (requests.empty()) return done({});
-  // Callbacks run one at a time, so this needs no lock.
-  struct Gathered {
-    std::vector<data::v1::Response> responses;
-    size_t count = 0;
-    decltype(done) deliver;
-  };
-  const auto all = std::make_shared<Gathered>();
-  all->responses.resize(requests.size());
-  all->deliver = std::move(done);
-  for (size_t i = 0; i < requests.size(); ++i) {
-    Execute(std::move(requests[i]), [all, i](data::v1::Response response) {
-      all->responses[i] = std::move(response);
-      if (++all->count == all->responses.size()) all->deliver(std::move(all->responses));
-    });
-  }
 }
 
 void Connection::CheckMayWait() const {
@@ -372,76 +352,29 @@ CacheStatistics Connection::cache_statistics() const {
 
 void Connection::Write(data::v1::Request request, const WriteOptions& options,
                        Callback<WriteResult> done) {
-  const bool compares = options.if_version.has_value();
-  if (compares && options.return_values != ReturnValues::kNone && !made_.IsForked()) {
-    return executor_->Post([done = std::move(done)]() mutable {
-      done(MakeError(ErrorKind::kValidation, "a write with if_version cannot have return_values"));
-    });
+  if (!options.if_version.has_value() || options.return_values == ReturnValues::kNone ||
+      made_.IsForked()) {
+    return RequestClient::Write(std::move(request), options, std::move(done));
   }
-  if (compares) request = CompareAndSetRequest(std::move(request), *options.if_version);
-  Execute(std::move(request),
-          [compares, done = std::move(done)](const data::v1::Response& response) mutable {
-            done(compares ? CompareAndSetResultOf(response) : WriteResultOf(response));
-          });
-}
-
-void Connection::PutAsync(absl::string_view table, const Item& item, const WriteOptions& options,
-                          Callback<WriteResult> done) {
-  Write(PutRequest(table, item, options), options, std::move(done));
-}
-
-void Connection::UpdateAsync(absl::string_view table, const Item& key, absl::string_view update,
-                             const WriteOptions& options, Callback<WriteResult> done) {
-  Write(UpdateRequest(table, key, update, options), options, std::move(done));
-}
-
-void Connection::RemoveAsync(absl::string_view table, const Item& key, const WriteOptions& options,
-                             Callback<WriteResult> done) {
-  Write(DeleteRequest(table, key, options), options, std::move(done));
+  executor_->Post([done = std::move(done)]() mutable {
+    done(MakeError(ErrorKind::kValidation, "a write with if_version cannot have return_values"));
+  });
 }
 
 void Connection::QueryAsync(absl::string_view table, const QueryOptions& options,
                             Callback<QueryPage> done) {
-  auto respond = [done = std::move(done)](const data::v1::Response& response) mutable {
-    done(QueryPageOf(response));
-  };
   if (cached_ == nullptr || made_.IsForked())
-    return Execute(QueryRequest(table, options), std::move(respond));
-  cached_->ReadPage(QueryRequest(table, options), std::move(respond));
+    return RequestClient::QueryAsync(table, options, std::move(done));
+  cached_->ReadPage(QueryRequest(table, options),
+                    [done = std::move(done)](const data::v1::Response& response) mutable {
+                      done(QueryPageOf(response));
+                    });
 }
 
-void Connection::ScanAsync(absl::string_view table, const QueryOptions& options,
-                           Callback<QueryPage> done) {
-  Execute(ScanRequest(table, options),
-          [done = std::move(done)](data::v1::Response response) mutable {
-            done(QueryPageOf(response));
-          });
-}
-
-void Connection::SearchAsync(absl::string_view table, const SearchOptions& options,
-                             Callback<std::vector<SearchMatch>> done) {
-  Execute(SearchRequest(table, options),
-          [done = std::move(done)](data::v1::Response response) mutable {
-            done(SearchMatchesOf(response));
-          });
-}
-
-void Connection::TransactWriteAsync(const std::vector<TransactionAction>& actions,
-                                    const TransactionOptions& options,
-                                    Callback<TransactionResult> done) {
-  Execute(TransactWriteRequest(actions, options),
-          [done = std::move(done)](const data::v1::Response& response) mutable {
-            done(TransactionResultOf(response));
-          });
-}
-
-void Connection::TransactGetAsync(const std::vector<TransactionRead>& reads,
-                                  std::chrono::milliseconds timeout,
-                                  Callback<std::vector<ReadResult>> done) {
-  Execute(TransactGetRequest(reads, timeout),
-          [done = std::move(done)](const data::v1::Response& response) mutable {
-            done(ReadResultsOf(response));
-          });
+void Connection::CallOnTable(absl::string_view method, const std::string& /*table*/,
+                             bool /*sets_expiry*/, const google::protobuf::MessageLite& request,
+                             Callback<coordinator::v1::TableResponse> done) {
+  admin_->Call(method, request, router_->options().timeout, std::move(done));
 }
 
 }  // namespace client

@@ -14,8 +14,8 @@
 #include "client/cache/cached_reads.h"
 #include "client/client_metrics.h"
 #include "client/exit_hook.h"
+#include "client/request_client.h"
 #include "client/routing/map_watcher.h"
-#include "client/routing/request_sender.h"
 #include "common/base/fork_mark.h"
 #include "common/base/status.h"
 #include "common/process/features.h"
@@ -39,7 +39,7 @@ absl::StatusOr<std::unique_ptr<Network>> OpenClientNetwork(ClientOptions options
                                                            bool owns_process,
                                                            std::optional<Duration> ticket_timeout);
 
-class Connection : public Client {
+class Connection : public RequestClient {
  public:
   // Seams outlive the connection; the network is its own.
   Connection(const RouterOptions& options, std::unique_ptr<Network> network, Threads& threads,
@@ -49,7 +49,6 @@ class Connection : public Client {
 
   // Makes the program's normal exit release the leases of the cache and of the watches.
   void ReleaseLeasesAtExit();
-  const std::string& name() const { return name_; }
 
   // Waits for the map. An error says what the coordinators answered.
   absl::Status AwaitMap(Duration timeout);
@@ -58,24 +57,12 @@ class Connection : public Client {
 
   void GetAsync(absl::string_view table, const Item& key, const ReadOptions& options,
                 Callback<ReadResult> done) override;
-  void PutAsync(absl::string_view table, const Item& item, const WriteOptions& options,
-                Callback<WriteResult> done) override;
-  void UpdateAsync(absl::string_view table, const Item& key, absl::string_view update,
-                   const WriteOptions& options, Callback<WriteResult> done) override;
-  void RemoveAsync(absl::string_view table, const Item& key, const WriteOptions& options,
-                   Callback<WriteResult> done) override;
   void QueryAsync(absl::string_view table, const QueryOptions& options,
                   Callback<QueryPage> done) override;
-  void ScanAsync(absl::string_view table, const QueryOptions& options,
-                 Callback<QueryPage> done) override;
-  void SearchAsync(absl::string_view table, const SearchOptions& options,
-                   Callback<std::vector<SearchMatch>> done) override;
-  void TransactWriteAsync(const std::vector<TransactionAction>& actions,
-                          const TransactionOptions& options,
-                          Callback<TransactionResult> done) override;
-  void TransactGetAsync(const std::vector<TransactionRead>& reads,
-                        std::chrono::milliseconds timeout,
-                        Callback<std::vector<ReadResult>> done) override;
+  void Execute(data::v1::Request request, ResponseCallback done) override;
+  void CallOnTable(absl::string_view method, const std::string& table, bool sets_expiry,
+                   const google::protobuf::MessageLite& request,
+                   Callback<coordinator::v1::TableResponse> done) override;
   absl::StatusOr<std::unique_ptr<StreamReader>> OpenStream(absl::string_view table,
                                                            const StreamOptions& options) override;
   absl::StatusOr<TableDescription> CreateTable(absl::string_view name,
@@ -116,8 +103,6 @@ class Connection : public Client {
 
   // Sends the requests in parallel, and returns their responses in the same order.
   std::vector<data::v1::Response> ExecuteAndWait(std::vector<data::v1::Request> requests);
-  void ExecuteAll(std::vector<data::v1::Request> requests,
-                  absl::AnyInvocable<void(std::vector<data::v1::Response>)> done);
 
   // The parts for a program that runs its own tasks on the executor. Only those tasks may use the
   // last three. The last is null without a cache.
@@ -137,14 +122,13 @@ class Connection : public Client {
   absl::Status CheckClusterVersion(const Feature& needed, absl::string_view features);
   absl::Status CheckClusterHasIndexes();
   absl::Status CheckClusterHasStreams();
-  void Execute(data::v1::Request request, ResponseCallback done);
-  void Write(data::v1::Request request, const WriteOptions& options, Callback<WriteResult> done);
+  void Write(data::v1::Request request, const WriteOptions& options,
+             Callback<WriteResult> done) override;
   key_value::Runtime* key_value_runtime() override { return key_value_.get(); }
   void Abandon();
   void CloseRouter(absl::AnyInvocable<void(bool)> done, int rounds = 0);
 
   const ForkMark made_;
-  const std::string name_;
   RequestMeters meters_;
   std::atomic<uint64_t> next_request_id_;  // starts at a random number
   std::unique_ptr<Network> network_;

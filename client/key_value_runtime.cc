@@ -32,13 +32,12 @@ void Runtime::Close() {
   CHECK(callbacks == nullptr || !callbacks->IsCurrent())
       << "the callback of a watch or a lock destroys its client";
   client::Awaited<bool> closed;
-  connection_.executor().Post([this, &closed] {
+  executor().Post([this, &closed] {
     for (auto& [id, close] : std::exchange(closers_, {})) close();
     after_clean_up_ = [this, &closed] {
       reads().Close([done = closed.Done()]() mutable { done(true); });
     };
-    connection_.executor().PostAfter(open_tokens_ == 0 ? Duration(0) : kCleanUpMax,
-                                     [this] { EndCleanUp(); });
+    executor().PostAfter(open_tokens_ == 0 ? Duration(0) : kCleanUpMax, [this] { EndCleanUp(); });
   });
   closed.Wait();
 }
@@ -55,8 +54,10 @@ std::shared_ptr<void> Runtime::KeepOpen() {
 }
 
 // Another coordinator may merely be down, so only a map clears the finding.
-void Runtime::NoteMapUpdate(const absl::Status& status) {
-  if (status.ok() || absl::IsFailedPrecondition(status)) is_cluster_replaced_ = !status.ok();
+void Runtime::NoteMapUpdate(const absl::StatusOr<coordinator::v1::MapUpdate>& update) {
+  if (update.ok()) NoteTime(update->time_us());
+  if (update.ok() || absl::IsFailedPrecondition(update.status()))
+    is_cluster_replaced_ = !update.ok();
 }
 
 absl::Status Runtime::Explain(const absl::Status& error) const {
@@ -71,6 +72,27 @@ void Runtime::Detach() {
   reads_.reset();
 }
 
+void Runtime::Abort() {
+  {
+    MutexLock lock(mutex_);
+    is_closed_ = true;
+  }
+  for (auto& [id, close] : std::exchange(closers_, {})) close();
+}
+
+Future<bool> Runtime::Pause(Duration delay) {
+  return Future<bool>::Start([&](auto done) {
+    const bool is_posted = Post([this, delay, done] {
+      const uint64_t id = NewId();
+      AddCloser(id, [done] { done(false); });
+      executor().PostAfter(delay, [this, id, done] {
+        if (closers_.erase(id) > 0) done(true);
+      });
+    });
+    if (!is_posted) done(false);
+  });
+}
+
 bool Runtime::IsOnExecutor() const {
   return Executor::Current() != nullptr && Executor::Current() == executor_;
 }
@@ -80,21 +102,21 @@ bool Runtime::Post(Task task) {
   MutexLock lock(mutex_);
   if (is_closed_) return false;
   is_used_ = true;
-  connection_.executor().Post(std::move(task));
+  executor().Post(std::move(task));
   return true;
 }
 
 void Runtime::PostCallback(Task task) {
   MutexLock lock(mutex_);
   if (is_closed_) return;
-  if (callbacks_ == nullptr) callbacks_ = threads_.Start("ring-watches");
+  if (callbacks_ == nullptr) callbacks_ = parts_.threads.Start("ring-watches");
   callbacks_->Post(std::move(task));
 }
 
 WatchedReads& Runtime::reads() {
   if (reads_ == nullptr) {
-    reads_ = std::make_unique<WatchedReads>(connection_.router(), network_, connection_.executor(),
-                                            clock_, random_.Fork(), connection_.name(),
+    reads_ = std::make_unique<WatchedReads>(router(), parts_.network, executor(), clock_,
+                                            random_.Fork(), name_, parts_.prefix_bytes_max,
                                             std::bind_front(&Runtime::Explain, this));
   }
   return *reads_;

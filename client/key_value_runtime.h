@@ -1,6 +1,6 @@
-// Runtime is the part of a connection that its watches and locks share. Their handles keep it
-// alive, so they can be destroyed after the client. It starts its thread and its cache on first
-// use.
+// Runtime is the part of a connection, or of a gateway's worker, that watches and locks share.
+// Their handles keep it alive, so they can be destroyed after the client. It starts its thread and
+// its cache on first use.
 //
 // Threads: the connection's executor owns the state of watches and locks. The application's
 // callbacks run on a second executor, so they cannot delay an invalidation or a renewal.
@@ -15,10 +15,16 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 #include <utility>
 
-#include "client/connection.h"
+#include "client/await.h"
+#include "client/cluster_clock.h"
+#include "client/request_client.h"
 #include "client/watched_reads.h"
+#include "common/base/check.h"
+#include "common/base/fork_mark.h"
+#include "common/base/status.h"
 #include "ringleader/future.h"
 
 namespace ringleader::key_value {
@@ -28,13 +34,22 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // The longest time for which a destructor waits for the cluster.
   static constexpr std::chrono::seconds kCleanUpMax{2};
 
-  Runtime(client::Connection& connection, Network& network, Threads& threads, Clock& clock,
-          uint64_t seed)
-      : connection_(connection),
-        executor_(&connection.executor()),
-        network_(network),
-        threads_(threads),
-        clock_(clock),
+  // They outlive Detach.
+  struct Parts {
+    Executor& executor;
+    client::RequestSender& router;
+    Network& network;
+    Threads& threads;
+    Clock& clock;
+    uint64_t prefix_bytes_max = UINT64_MAX;  // of all watched prefixes together
+  };
+
+  // `name` is as CacheOptions::name.
+  Runtime(const Parts& parts, std::string name, uint64_t seed)
+      : parts_(parts),
+        name_(std::move(name)),
+        executor_(&parts.executor),
+        clock_(parts.clock),
         random_(seed) {}
 
   // Fails in a forked child, and for an application's own subclass of Client.
@@ -44,10 +59,16 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // The connection calls these before it closes its router, and after it has stopped its executor.
   void Close();
   void Detach();
+  // Replaces Close for an owner whose executor has already stopped. It releases nothing.
+  void Abort();
 
   // Any thread may call these, also after the connection has closed. Post then returns false.
   bool Post(Task task);
-  Clock& clock() const { return clock_; }
+  // Its time of day is the cluster's.
+  const Clock& clock() const { return clock_; }
+  const std::string& name() const { return name_; }
+  // Returns a future that is true after the delay, or false once the connection closes.
+  Future<bool> Pause(Duration delay);
   bool IsForked() const { return made_.IsForked(); }
   bool IsOnExecutor() const;
   // Unlike Future::Wait, this may be called in the application's callbacks.
@@ -59,9 +80,9 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
     return awaited.Wait();
   }
 
-  client::Connection& connection() const { return connection_; }
-
   // Only the executor may call the rest.
+  Executor& executor() const { return parts_.executor; }
+  client::RequestSender& router() const { return parts_.router; }
   WatchedReads& reads();
   void ReleaseLeases(Task done) {
     reads_ == nullptr ? done() : reads_->ReleaseLeases(std::move(done));
@@ -75,7 +96,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // Returns a token for the callback of a write that others would have to wait out if it were lost.
   std::shared_ptr<void> KeepOpen();
   // Receives the outcome of each update of the cluster map.
-  void NoteMapUpdate(const absl::Status& status);
+  void NoteMapUpdate(const absl::StatusOr<coordinator::v1::MapUpdate>& update);
+  void NoteTime(int64_t time_us) { clock_.Take(time_us); }
   // Returns `error`, or a permanent error if its cause is that the cluster has been replaced.
   absl::Status Explain(const absl::Status& error) const;
 
@@ -83,11 +105,10 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   void EndCleanUp();
 
   const ForkMark made_;
-  client::Connection& connection_;
+  const Parts parts_;
+  const std::string name_;
   std::atomic<Executor*> executor_;  // null once it has stopped
-  Network& network_;
-  Threads& threads_;
-  Clock& clock_;
+  ClusterClock clock_;
 
   Random random_;
   std::unique_ptr<WatchedReads> reads_;

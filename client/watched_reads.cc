@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/client_request.h"
+#include "client/errors.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
@@ -26,9 +27,15 @@ constexpr Duration kFailedPauseMax = std::chrono::seconds(1);
 constexpr Duration kPausePerByte = std::chrono::nanoseconds(100);
 constexpr uint64_t kWatchedBytesMax = 32 << 20;
 constexpr int kTornReadsMax = 8;
+// Above this size, reading a prefix costs more than the round trip of a probe.
+constexpr uint64_t kSmallPrefixBytesMax = 8 << 10;
 // A step of the time of day or a change of the table's schema ends no lease, so a leased result is
 // read again this often. That read is a cache hit.
 constexpr double kRecheckMs = 1000;
+
+absl::Status WatchIsTooLarge() {
+  return MakeError(ErrorKind::kValidation, "the watch reads more than 32 MiB; narrow it");
+}
 
 data::v1::Request ProbeOf(data::v1::Request query) {
   query.mutable_query()->set_limit(1);
@@ -52,19 +59,27 @@ absl::StatusOr<bool> AppendWatchedPage(const data::v1::Query& query,
         "the watched query reads more than one page of 1 MiB; narrow it, or set a lower limit");
   }
   if (bytes <= kWatchedBytesMax) return false;
-  return MakeError(ErrorKind::kValidation, "the watch reads more than 32 MiB; narrow it");
+  return WatchIsTooLarge();
 }
 
 }  // namespace
 
-double MillisToExpiry(const Item& item, absl::string_view attribute, const Clock& clock) {
+std::optional<int64_t> ExpiryMillis(const Item& item, absl::string_view attribute,
+                                    const Clock& clock) {
   const AttributeValue* const expiry = item.Find(attribute);
-  if (expiry == nullptr || !expiry->is_number()) return HUGE_VAL;
+  if (expiry == nullptr || !expiry->is_number()) return std::nullopt;
   // A bucket's conditions count whole milliseconds too, so they agree with its reads.
-  const int64_t now_ms = clock.WallMicros() / 1000;
-  const double left_ms =
-      std::round(expiry->number().ToDouble() * 1000) - static_cast<double>(now_ms);
-  return left_ms < -kExpiredForMsMax ? HUGE_VAL : left_ms;
+  const int64_t oldest_ms = clock.WallMicros() / 1000 - kExpiredForMsMax;
+  const double at_ms = std::round(expiry->number().ToDouble() * 1000);
+  if (at_ms < static_cast<double>(oldest_ms) || at_ms > 0x1p62) return std::nullopt;
+  return static_cast<int64_t>(at_ms);
+}
+
+double MillisToExpiry(const Item& item, absl::string_view attribute, const Clock& clock) {
+  const std::optional<int64_t> at_ms = ExpiryMillis(item, attribute, clock);
+  if (!at_ms.has_value()) return HUGE_VAL;
+  const int64_t left_ms = *at_ms - clock.WallMicros() / 1000;
+  return static_cast<double>(left_ms);
 }
 
 std::string WatchKeyOf(data::v1::Request read, absl::string_view expiry_attribute) {
@@ -81,11 +96,13 @@ std::string WatchKeyOf(data::v1::Request read, absl::string_view expiry_attribut
 }
 
 WatchedReads::WatchedReads(client::RequestSender& router, Network& network, Executor& executor,
-                           Clock& clock, Random random, const std::string& name, Explain explain)
+                           Clock& clock, Random random, const std::string& name,
+                           uint64_t prefix_bytes_max, Explain explain)
     : LeaseWatcher(executor),
       router_(router),
       executor_(executor),
       clock_(clock),
+      prefix_bytes_max_(prefix_bytes_max),
       explain_(std::move(explain)),
       cache_({.bytes_max = kWatchCacheBytes, .name = name}, router, network, executor, clock,
              random) {
@@ -118,6 +135,7 @@ void WatchedReads::Read(const std::string& key, ReadDone done) {
   target->read = ++reads_;
   target->read_began = router_.Now();
   target->torn_reads = 0;
+  if (target->prefix.has_value()) target->stored_bytes = 0;
   if (target->latest == nullptr) {
     const size_t separator = key.find('\n');
     if (key.empty() || !target->request.ParseFromString(key.substr(separator + 1))) {
@@ -125,6 +143,8 @@ void WatchedReads::Read(const std::string& key, ReadDone done) {
                             "a name or an expression of the watch is not valid UTF-8"));
     }
     target->expiry_attribute = key.substr(0, separator);
+    if (target->request.has_query() && separator > 0 && !target->prefix.has_value())
+      target->prefix.emplace();
   }
   ReadLeased(target, std::move(done));
 }
@@ -154,6 +174,8 @@ void WatchedReads::ReadLeased(const TargetPointer& target, ReadDone done) {
       return reply(ResultOf(*target, absl::OkStatus()));
     target->stored = {};
     target->stored_bytes = 0;
+    if (target->prefix.has_value())
+      return is_probe ? ReadPrefix(target, "", reply) : TakeSmallPrefix(target, response, reply);
     if (is_probe) return ReadPages(target, target->request.query().exclusive_start_key(), reply);
     const absl::StatusOr<bool> is_complete =
         AppendWatchedPage(target->request.query(), response, target->stored, target->stored_bytes);
@@ -171,29 +193,106 @@ void WatchedReads::ReadPages(const TargetPointer& target, const std::string& sta
   if (is_closed_ || target->is_forgotten) return;
   data::v1::Request request = target->request;
   request.mutable_query()->set_exclusive_start_key(start_key);
-  router_.Execute(std::move(request), [this, target, reply = std::move(done)](
-                                          const data::v1::Response& response) {
-    const bool is_first = target->stored_bytes == 0;
-    const absl::StatusOr<bool> is_last =
-        AppendWatchedPage(target->request.query(), response, target->stored, target->stored_bytes);
-    if (!is_last.ok()) return reply(ResultOf(*target, is_last.status()));
-    const bool has_lasted = target->leased.has_value() && target->leased == LeasedVersion(*target);
-    if (!has_lasted && !(is_first && *is_last) && !MUTANT("watch-joins-torn-pages")) {
-      target->leased.reset();
-      if (++target->torn_reads < kTornReadsMax) {
-        executor_.PostAfter(kPausePerByte * static_cast<int64_t>(target->stored_bytes),
-                            [this, target, reply] { ReadLeased(target, reply); });
-        return;
-      }
-      return reply(ResultOf(
-          *target, MakeError(ErrorKind::kThrottled,
-                             "a watch of more than 1 MiB needs a lease and a pause between writes "
-                             "to read one state, and has not had them; narrow it")));
-    }
-    if (!*is_last) return ReadPages(target, response.page().last_evaluated_key(), reply);
-    target->needs_probe = target->stored_bytes > client::kCachedPageBytesMax / 2;
-    reply(ResultOf(*target, absl::OkStatus()));
-  });
+  router_.Execute(std::move(request),
+                  [this, target, reply = std::move(done)](const data::v1::Response& response) {
+                    const bool is_first = target->stored_bytes == 0;
+                    const absl::StatusOr<bool> is_last = AppendWatchedPage(
+                        target->request.query(), response, target->stored, target->stored_bytes);
+                    if (!is_last.ok()) return reply(ResultOf(*target, is_last.status()));
+                    if (!HasLeaseLasted(*target) && !(is_first && *is_last))
+                      return ReadTornAgain(target, reply);
+                    if (!*is_last)
+                      return ReadPages(target, response.page().last_evaluated_key(), reply);
+                    target->needs_probe = target->stored_bytes > client::kCachedPageBytesMax / 2;
+                    reply(ResultOf(*target, absl::OkStatus()));
+                  });
+}
+
+bool WatchedReads::HasLeaseLasted(const Target& target) const {
+  return (target.leased.has_value() && target.leased == LeasedVersion(target)) ||
+         MUTANT("watch-joins-torn-pages");
+}
+
+void WatchedReads::ReadTornAgain(const TargetPointer& target, ReadDone done) {
+  target->leased.reset();
+  if (++target->torn_reads < kTornReadsMax) {
+    executor_.PostAfter(kPausePerByte * static_cast<int64_t>(target->stored_bytes),
+                        [this, target, reply = std::move(done)] { ReadLeased(target, reply); });
+    return;
+  }
+  done(ResultOf(*target, MakeError(ErrorKind::kThrottled,
+                                   "a watch of more than 1 MiB has not read one state, because "
+                                   "the writes were too frequent; narrow it")));
+}
+
+void WatchedReads::TakeSmallPrefix(const TargetPointer& target, const data::v1::Response& response,
+                                   ReadDone done) {
+  if (response.error() == data::v1::ERROR_NONE &&
+      (response.page().ByteSizeLong() > kSmallPrefixBytesMax ||
+       !response.page().last_evaluated_key().empty())) {
+    target->needs_probe = true;
+    target->leased.reset();
+    return ReadLeased(target, std::move(done));
+  }
+  target->position.Clear();
+  target->prefix->Restage(/*replaces=*/true);
+  done(ResultOf(*target, StagePage(*target, response)));
+}
+
+absl::Status WatchedReads::StagePage(Target& target, const data::v1::Response& response) {
+  RETURN_IF_ERROR(client::StatusOfResponse(response));
+  RETURN_IF_ERROR(target.prefix->Stage(response.page(), clock_));
+  target.stored_bytes += response.page().ByteSizeLong();
+  if (target.prefix->bytes() > kWatchedBytesMax) return WatchIsTooLarge();
+  if (!target.needs_probe || response.page().only_changes()) return absl::OkStatus();
+  uint64_t memory = 0;
+  for (const auto& [key, each] : targets_) memory += each->prefix ? each->prefix->memory() : 0;
+  if (memory <= prefix_bytes_max_) return absl::OkStatus();
+  return MakeError(ErrorKind::kThrottled, "this server has no memory left for watches of prefixes");
+}
+
+// A read without a start key asks for the changes since the position. If the node has forgotten
+// that, it sends the first of all pages instead, with a new position.
+void WatchedReads::ReadPrefix(const TargetPointer& target, const std::string& start_key,
+                              ReadDone done) {
+  if (is_closed_ || target->is_forgotten) return;
+  data::v1::Request request = target->request;
+  request.set_wants_time(true);
+  request.mutable_query()->set_exclusive_start_key(start_key);
+  *request.mutable_query()->mutable_since() = target->position;
+  router_.Execute(std::move(request),
+                  [this, target, is_first = start_key.empty(),
+                   reply = std::move(done)](const data::v1::Response& response) {
+                    const data::v1::Page& page = response.page();
+                    if (is_first && response.error() == data::v1::ERROR_NONE) {
+                      if (!page.only_changes() && target->stored_bytes > 0) {
+                        target->position.Clear();
+                        return ReadTornAgain(target, reply);
+                      }
+                      if (!page.only_changes()) target->prefix->Restage(/*replaces=*/true);
+                      target->position = page.position();
+                    }
+                    if (const absl::Status staged = StagePage(*target, response); !staged.ok())
+                      return reply(ResultOf(*target, staged));
+                    if (!page.last_evaluated_key().empty())
+                      return ReadPrefix(target, page.last_evaluated_key(), reply);
+                    if (page.more_changes()) return ReadPrefix(target, "", reply);
+                    if (!is_first && !HasLeaseLasted(*target))
+                      return target->position.series() == 0 ? ReadTornAgain(target, reply)
+                                                            : ReadPrefix(target, "", reply);
+                    reply(ResultOf(*target, absl::OkStatus()));
+                  });
+}
+
+WatchedResult WatchedReads::CommitPrefix(Target& target) {
+  PrefixState& prefix = *target.prefix;
+  prefix.Commit(clock_);
+  target.has_changed = !prefix.changed().empty();
+  target.latest = std::make_shared<const Snapshot>();
+  const int64_t now_ms = clock_.WallMicros() / 1000;
+  const int64_t valid_ms = std::min<int64_t>(prefix.next_expiry_ms().value_or(INT64_MAX) - now_ms,
+                                             static_cast<int64_t>(kRecheckMs));
+  return {target.latest, std::chrono::milliseconds(valid_ms), &prefix};
 }
 
 absl::Status WatchedReads::TakeItem(Target& target, const data::v1::Response& response) const {
@@ -212,8 +311,11 @@ absl::StatusOr<WatchedResult> WatchedReads::ResultOf(Target& target, const absl:
   target.has_changed = false;
   if (!read.ok()) {
     target.leased.reset();
+    target.position.Clear();
+    if (target.prefix.has_value()) target.prefix->Restage(/*replaces=*/false);
     return explain_(read);
   }
+  if (target.prefix.has_value()) return CommitPrefix(target);
   Snapshot snapshot = target.needs_probe ? target.stored : std::exchange(target.stored, {});
   std::string attribute = target.expiry_attribute;
   const client::MapTable* const table = router_.map().FindTable(target.request.table_name());
@@ -265,8 +367,9 @@ Duration WatchedReads::NextPause(const std::string& key, Duration previous) {
                     RestLeft(target));
   }
   const Duration pause = target.has_changed ? Duration(0) : previous * 3 / 2;
-  return std::clamp(std::max({pause, target.read_time, RestLeft(target)}), kUnleasedPauseMin,
-                    kUnleasedPauseMax);
+  return std::max(
+      std::clamp(std::max(pause, target.read_time), kUnleasedPauseMin, kUnleasedPauseMax),
+      RestLeft(target));
 }
 
 }  // namespace ringleader::key_value

@@ -218,6 +218,7 @@ void Coordinator::OpenDataDoor() {
       seams_, *control_, random_.Fork(), options_.data.server.authorizer,
       [this](const v1::MapUpdate& map) { GiveMapToDoor(map); });
   dispatch_.Add(std::string(serving::kDataServicePrefix), data_door_.get());
+  dispatch_.Add(std::string(gateway::kKeyValuePrefix), data_door_.get());
   dispatch_.Add("/ringleader.cache.v1.Cache/", data_door_.get());
   dispatch_.Add("/ringleader.coordinator.v1.Detours/", &data_door_->detours());
 }
@@ -226,6 +227,7 @@ void Coordinator::OpenDataDoor() {
 void Coordinator::GiveMapToDoor(v1::MapUpdate map) {
   if (map.version() < door_map_version_) return;
   door_map_version_ = map.version();
+  map.clear_time_us();  // this coordinator's own clock is the cluster's
   data_door_->ApplyMap(std::move(map),
                        [this] { control_->Post([this] { director_->FollowFromStart(); }); });
 }

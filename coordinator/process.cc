@@ -353,7 +353,7 @@ absl::Status Process::Start() {
   parts.standard = std::make_unique<StandardServices>(
       *parts.admin,
       std::vector<std::string>{"ringleader.access.v1.Access", "ringleader.coordinator.v1.Cluster",
-                               "ringleader.data.v1.Data"});
+                               "ringleader.data.v1.Data", "ringleader.kv.v1.KeyValue"});
   parts.network =
       NewGrpcNetwork(settings.gateway.Scale(parts.security->network_options(parts.standard.get())));
   if (settings.in_process != nullptr)

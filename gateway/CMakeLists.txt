@@ -1,6 +1,6 @@
-# The gRPC data service, and the router and cache that the other protocols use.
-file(GLOB sources CONFIGURE_DEPENDS data/*.cc grpc/*.cc workers/*.cc)
-ringleader_library(data_door SOURCES ${sources} DEPS ringleader::cached_reads ringleader::data_server)
+# The gRPC services for items and buckets, and the router and cache that the other protocols use.
+file(GLOB sources CONFIGURE_DEPENDS data/*.cc grpc/*.cc key_value/*.cc workers/*.cc)
+ringleader_library(data_door SOURCES ${sources} DEPS ringleader::handles ringleader::data_server)
 
 find_package(ZLIB REQUIRED)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS dynamodb/*.cc)

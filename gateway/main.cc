@@ -137,7 +137,7 @@ absl::Status Serve(const Settings& settings, const StopSignals& signals) {
       AdminServer::Start(settings.admin_listen, SystemClock(), security.admin_policy()));
   ASSIGN_OR_RETURN(const std::unique_ptr<FrontEnd> front_end,
                    FrontEnd::Listen(settings.gateway, security));
-  StandardServices standard(*admin, {"ringleader.data.v1.Data"});
+  StandardServices standard(*admin, {"ringleader.data.v1.Data", "ringleader.kv.v1.KeyValue"});
   const auto network = NewGrpcNetwork(settings.gateway.Scale(security.network_options(&standard)));
   LinkOptions options = LinkOptionsOf(settings, access.get());
   options.process = standard.Probes();

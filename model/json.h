@@ -38,6 +38,7 @@ absl::StatusOr<Item> ItemFromPlainJson(absl::string_view text);
 void AppendJson(const Item& item, std::string* out);
 void AppendJson(const AttributeValue& value, std::string* out);
 absl::Status AppendPlainJson(const Item& item, std::string* out);
+absl::Status AppendPlainJson(const AttributeValue& value, std::string* out);
 
 // A string with its quotes, escaped.
 void AppendJsonString(absl::string_view text, std::string* out);

@@ -12,6 +12,7 @@
 #include "common/env/executor.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
+#include "ringleader/model/v1/model.pb.h"
 #include "serving/activity/table_metrics.h"
 #include "serving/parse_request.h"
 
@@ -347,6 +348,8 @@ void DataServer::Record(size_t operation, bool enters, TableCounts* table, const
 }
 
 absl::StatusOr<std::unique_ptr<CallHandler>> DataServer::Accept(const IncomingCall& incoming) {
+  // Requests hold items as bytes, so nothing else links the message that reflection must describe.
+  google::protobuf::LinkMessageReflection<model::v1::Item>();
   const absl::string_view method = incoming.method.substr(
       incoming.method.substr(0, kDataServicePrefix.size()) == kDataServicePrefix
           ? kDataServicePrefix.size()

@@ -3,6 +3,7 @@
 
 #include "client/client_request.h"
 #include "client/key_value/bucket_items.h"
+#include "client/key_value/handles.h"
 #include "client/key_value/open_table.h"
 #include "client/key_value/subscription.h"
 #include "client/table/error_hints.h"
@@ -11,17 +12,10 @@ namespace ringleader {
 
 using key_value::BucketItem;
 using key_value::ForKey;
+using key_value::Handles;
 using key_value::InBucket;
 
 namespace {
-
-// A new bucket gets the first key.
-key_value::TableShape BucketShape(bool must_be_ordered) {
-  const KeySchema ordered{{key_value::kBucketPartition}, {{key_value::kBucketKey}}};
-  const TableOptions options{.expiry_attribute = key_value::kBucketExpiry};
-  if (must_be_ordered) return {"an ordered bucket", {ordered}, options};
-  return {"a bucket", {KeySchema{{key_value::kBucketKey}}, ordered}, options};
-}
 
 template <typename Done>
 Callback<WriteResult> ReportWrite(const BucketHandle& bucket, absl::string_view key,
@@ -39,17 +33,14 @@ WriteOptions OptionsOfWrite(std::optional<ReadVersion> version, const Clock& clo
   return version.has_value() ? key_value::RequireVersion(*version, clock) : WriteOptions();
 }
 
-BucketHandle::Found EntryOf(const BucketHandle& bucket, Item item, ReadVersion version) {
-  absl::StatusOr<std::string> value = key_value::TakeBucketValue(item);
-  if (!value.ok()) return InBucket(bucket, value.status());
-  return std::optional(BucketEntry{*std::move(value), version});
+BucketHandle::Found EntryOf(Item item, ReadVersion version) {
+  return std::optional(BucketEntry{key_value::TakeBucketValue(item), version});
 }
 
-BucketHandle::Found LiveEntryOf(const BucketHandle& bucket, Item* item, ReadVersion version,
-                                const Clock& clock) {
+BucketHandle::Found LiveEntryOf(Item* item, ReadVersion version, const Clock& clock) {
   if (item == nullptr || key_value::MillisToExpiry(*item, key_value::kBucketExpiry, clock) <= 0)
     return std::optional<BucketEntry>();
-  return EntryOf(bucket, std::move(*item), version);
+  return EntryOf(std::move(*item), version);
 }
 
 }  // namespace
@@ -60,23 +51,23 @@ absl::StatusOr<BucketHandle> Client::OpenBucket(absl::string_view name) {
 
 absl::StatusOr<BucketHandle> Client::OpenBucket(absl::string_view name,
                                                 const BucketOptions& options) {
-  ASSIGN_OR_RETURN(
-      const key_value::OpenedTable table,
-      key_value::OpenTable(*this, name, BucketShape(options.ordered), /*may_create=*/true));
+  ASSIGN_OR_RETURN(const key_value::OpenedTable table,
+                   key_value::OpenTable(*this, name, key_value::BucketShape(options.ordered),
+                                        /*may_create=*/true));
   return BucketHandle(Table(name), *table.runtime, table.has_sort_key);
 }
 
 absl::StatusOr<BucketHandle> Client::OpenExistingBucket(absl::string_view name) {
-  ASSIGN_OR_RETURN(const key_value::OpenedTable table,
-                   key_value::OpenTable(*this, name, BucketShape(false), /*may_create=*/false));
+  ASSIGN_OR_RETURN(
+      const key_value::OpenedTable table,
+      key_value::OpenTable(*this, name, key_value::BucketShape(false), /*may_create=*/false));
   return BucketHandle(Table(name), *table.runtime, table.has_sort_key);
 }
 
 BucketHandle::Found BucketHandle::Get(absl::string_view key) const {
-  absl::StatusOr<ReadResult> read = runtime_->connection().Get(name(), BucketItem(*this, key));
+  absl::StatusOr<ReadResult> read = Handles::ClientOf(table_).Get(name(), BucketItem(*this, key));
   if (!read.ok()) return ForKey(*this, key, read.status());
-  return LiveEntryOf(*this, read->found ? &read->item : nullptr, read->version(),
-                     runtime_->clock());
+  return LiveEntryOf(read->found ? &read->item : nullptr, read->version(), runtime_->clock());
 }
 
 Future<BucketHandle::Found> BucketHandle::GetAsync(absl::string_view key) const {
@@ -84,7 +75,7 @@ Future<BucketHandle::Found> BucketHandle::GetAsync(absl::string_view key) const 
       .Then([bucket = *this, asked = std::string(key),
              &clock = runtime_->clock()](absl::StatusOr<Versioned<Item>> read) -> Found {
         if (!read.ok()) return ForKey(bucket, asked, read.status());
-        return LiveEntryOf(bucket, read->item ? &*read->item : nullptr, read->version, clock);
+        return LiveEntryOf(read->item ? &*read->item : nullptr, read->version, clock);
       });
 }
 
@@ -102,9 +93,9 @@ Future<absl::Status> BucketHandle::PutAsync(absl::string_view key, absl::string_
   const Clock& clock = runtime_->clock();
   const std::optional<ReadVersion> version = options.if_absent ? ReadVersion() : options.if_version;
   return Future<absl::Status>::Start([&](auto done) {
-    runtime_->connection().PutAsync(name(), BucketItem(*this, key, value, options.ttl, clock),
-                                    OptionsOfWrite(version, clock),
-                                    ReportWrite(*this, key, version, std::move(done)));
+    Handles::ClientOf(table_).PutAsync(name(), BucketItem(*this, key, value, options.ttl, clock),
+                                       OptionsOfWrite(version, clock),
+                                       ReportWrite(*this, key, version, std::move(done)));
   });
 }
 
@@ -116,9 +107,9 @@ absl::Status BucketHandle::Delete(absl::string_view key,
 Future<absl::Status> BucketHandle::DeleteAsync(absl::string_view key,
                                                std::optional<ReadVersion> if_version) const {
   return Future<absl::Status>::Start([&](auto done) {
-    runtime_->connection().RemoveAsync(name(), BucketItem(*this, key),
-                                       OptionsOfWrite(if_version, runtime_->clock()),
-                                       ReportWrite(*this, key, if_version, std::move(done)));
+    Handles::ClientOf(table_).RemoveAsync(name(), BucketItem(*this, key),
+                                          OptionsOfWrite(if_version, runtime_->clock()),
+                                          ReportWrite(*this, key, if_version, std::move(done)));
   });
 }
 
@@ -133,7 +124,7 @@ Future<absl::Status> BucketHandle::TouchAsync(absl::string_view key,
   WriteOptions options = key_value::RequirePresence(runtime_->clock());
   if (ttl.count() > 0) options.values.Set(":end", key_value::ExpiryAfter(ttl, runtime_->clock()));
   return Future<absl::Status>::Start([&](auto done) {
-    runtime_->connection().UpdateAsync(
+    Handles::ClientOf(table_).UpdateAsync(
         name(), BucketItem(*this, key), ttl.count() > 0 ? "SET expires = :end" : "REMOVE expires",
         options, ReportWrite(*this, key, std::nullopt, std::move(done)));
   });
@@ -174,7 +165,7 @@ WatchHandle BucketHandle::Watch(absl::string_view key,
        report = std::move(callback)](const absl::StatusOr<key_value::Snapshot>& read) {
         if (!read.ok()) return report(ForKey(bucket, asked, read.status()));
         if (read->items.empty()) return report(std::optional<BucketEntry>());
-        report(EntryOf(bucket, read->items.front(), read->version));
+        report(EntryOf(read->items.front(), read->version));
       }));
 }
 

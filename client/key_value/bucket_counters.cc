@@ -25,7 +25,7 @@ struct CounterWrite {
 };
 
 std::optional<int64_t> CounterIn(Item item) {
-  const std::string text = TakeBucketValue(item).value_or("");
+  const std::string text = TakeBucketValue(item);
   int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;

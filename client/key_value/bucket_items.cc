@@ -35,18 +35,6 @@ AttributeValue ExpiryAfter(std::chrono::milliseconds ttl, const Clock& clock) {
                                          std::chrono::milliseconds(1));
 }
 
-// A program in another language may have stored the value as a string.
-absl::StatusOr<std::string> TakeBucketValue(Item& item) {
-  const AttributeValue* const value = item.Find(kBucketValue);
-  if (value != nullptr && value->is_number()) return value->number().ToString();
-  if (value == nullptr || !(value->is_binary() || value->is_string())) {
-    return InvalidForBucket("the key ", Get<std::string>(item, kBucketKey).value_or(""),
-                            " has no attribute \"value\" of type B, S or N; put it again");
-  }
-  // AttributeValue has no other way to give up its bytes without a copy.
-  return std::move(const_cast<std::string&>(value->bytes()));
-}
-
 Item ExpiredRange(const Clock& clock) {
   Item values;
   values.Set(":now", ExpiryAfter({}, clock));

@@ -1,9 +1,10 @@
-// Lists, reads, deletes and watches the keys of a bucket that start with a prefix.
+#include "client/key_value/bucket_prefixes.h"
+
 #include <algorithm>
 
 #include "client/client_request.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value/subscription.h"
+#include "client/key_value/handles.h"
 
 namespace ringleader {
 namespace key_value {
@@ -12,8 +13,6 @@ namespace {
 using BucketValues = std::map<std::string, std::string>;
 
 constexpr uint64_t kEntriesBytesMax = 256 << 20;
-// The memory of an entry beside its key and value.
-constexpr uint64_t kBesideEntryBytes = 100;
 
 absl::Status CheckPrefix(const BucketHandle& bucket, absl::string_view prefix) {
   return prefix.empty() ? absl::OkStatus() : CheckBucketKey(bucket, prefix, "prefix");
@@ -36,17 +35,17 @@ absl::StatusOr<QueryOptions> ReadOfPrefix(const BucketHandle& bucket, absl::stri
   return read;
 }
 
-std::shared_ptr<PageCursor> CursorOf(const BucketHandle& bucket, Runtime& runtime,
+std::shared_ptr<PageCursor> CursorOf(const BucketHandle& bucket,
                                      absl::StatusOr<QueryOptions> read) {
   return std::make_shared<PageCursor>(
-      runtime.connection(), bucket.name(),
+      Handles::ClientOf(bucket), bucket.name(),
       bucket.is_ordered() ? PageCursor::Kind::kQuery : PageCursor::Kind::kScan, std::move(read));
 }
 
 // Returns the size of the entry.
 absl::StatusOr<uint64_t> AddBucketEntry(Item item, BucketValues& values) {
   ASSIGN_OR_RETURN(std::string key, Get<std::string>(item, kBucketKey));
-  ASSIGN_OR_RETURN(std::string value, TakeBucketValue(item));
+  std::string value = TakeBucketValue(item);
   const uint64_t bytes = key.size() + value.size() + kBesideEntryBytes;
   values.emplace_hint(values.end(), std::move(key), std::move(value));
   return bytes;
@@ -121,25 +120,35 @@ Future<absl::StatusOr<uint64_t>> DeleteKeysOf(BucketHandle bucket, ItemRange<Buc
   co_return deleted;
 }
 
-std::vector<std::string> ChangedKeys(const BucketValues& before, const BucketValues& after) {
-  std::vector<std::string> changed;
-  for (const auto& [key, value] : after) {
-    const auto old = before.find(key);
-    if (old == before.end() || old->second != value) changed.push_back(key);
+absl::StatusOr<PrefixPage> PrefixPageOf(absl::StatusOr<QueryPage> read, const Clock& clock) {
+  RETURN_IF_ERROR(read.status());
+  PrefixPage page{.last_key = Get<std::string>(read->last_key, kBucketKey).value_or("")};
+  for (Item& item : read->items) {
+    if (MillisToExpiry(item, kBucketExpiry, clock) <= 0) continue;
+    ASSIGN_OR_RETURN(std::string key, Get<std::string>(item, kBucketKey));
+    page.entries.emplace_back(std::move(key), TakeBucketValue(item));
   }
-  for (const auto& [key, value] : before) {
-    if (!after.contains(key)) changed.push_back(key);
-  }
-  std::ranges::sort(changed);
-  return changed;
+  return page;
 }
 
-absl::StatusOr<BucketEntries> EntriesOf(const absl::StatusOr<Snapshot>& read) {
-  RETURN_IF_ERROR(read.status());
-  BucketEntries entries{.is_snapshot = true};
-  for (const Item& item : read->items)
-    RETURN_IF_ERROR(AddBucketEntry(item, entries.values).status());
-  return entries;
+}  // namespace
+
+void ReadPrefixPage(const BucketHandle& bucket, absl::string_view prefix, bool keys_only,
+                    absl::string_view after, Callback<PrefixPage> done) {
+  absl::StatusOr<QueryOptions> read = ReadOfPrefix(bucket, prefix);
+  if (!read.ok()) return done(InBucket(bucket, read.status()));
+  if (!after.empty()) read->start_key = BucketItem(bucket, after);
+  if (keys_only) {
+    read->projection = absl::StrCat("#key, ", kBucketExpiry);
+    if (prefix.empty()) read->names.emplace_back("#key", kBucketKey);
+  }
+  auto take = [bucket, reply = std::move(done)](absl::StatusOr<QueryPage> page) mutable {
+    if (!page.ok()) return reply(InBucket(bucket, page.status()));
+    reply(PrefixPageOf(std::move(page), Handles::RuntimeOf(bucket).clock()));
+  };
+  Client& client = Handles::ClientOf(bucket);
+  bucket.is_ordered() ? client.QueryAsync(bucket.name(), *read, std::move(take))
+                      : client.ScanAsync(bucket.name(), *read, std::move(take));
 }
 
 absl::StatusOr<data::v1::Request> WatchedPrefix(const BucketHandle& bucket,
@@ -153,7 +162,6 @@ absl::StatusOr<data::v1::Request> WatchedPrefix(const BucketHandle& bucket,
   return client::QueryRequest(bucket.name(), query);
 }
 
-}  // namespace
 }  // namespace key_value
 
 ItemRange<BucketKey> BucketHandle::List(absl::string_view prefix) const {
@@ -166,7 +174,7 @@ ItemRange<BucketKey> BucketHandle::List(absl::string_view prefix) const {
     for (const auto& [placeholder, value] : key_value::ExpiredRange(runtime_->clock()))
       read->values.Set(placeholder, value);
   }
-  return ItemRange<BucketKey>(key_value::CursorOf(*this, *runtime_, std::move(read)));
+  return ItemRange<BucketKey>(key_value::CursorOf(*this, std::move(read)));
 }
 
 absl::StatusOr<BucketEntries> BucketHandle::Entries(absl::string_view prefix) const {
@@ -175,8 +183,7 @@ absl::StatusOr<BucketEntries> BucketHandle::Entries(absl::string_view prefix) co
 
 Future<absl::StatusOr<BucketEntries>> BucketHandle::EntriesAsync(absl::string_view prefix) const {
   return key_value::CollectEntries(
-      *this, key_value::CursorOf(*this, *runtime_, key_value::ReadOfPrefix(*this, prefix)),
-      runtime_->clock());
+      *this, key_value::CursorOf(*this, key_value::ReadOfPrefix(*this, prefix)), runtime_->clock());
 }
 
 absl::StatusOr<uint64_t> BucketHandle::DeletePrefix(absl::string_view prefix) const {
@@ -189,22 +196,6 @@ Future<absl::StatusOr<uint64_t>> BucketHandle::DeletePrefixAsync(absl::string_vi
   return Future<absl::StatusOr<uint64_t>>::Ready(key_value::InBucket(
       *this,
       key_value::InvalidForBucket("the prefix is empty; to delete all keys, delete the table")));
-}
-
-WatchHandle BucketHandle::WatchPrefix(absl::string_view prefix,
-                                      WatchCallback<BucketEntries> callback) const {
-  return WatchHandle(key_value::Subscribe(
-      *runtime_, key_value::WatchedPrefix(*this, prefix), key_value::kBucketExpiry,
-      [bucket = *this, report = std::move(callback), delivered = key_value::BucketValues(),
-       is_current = false](const absl::StatusOr<key_value::Snapshot>& read) mutable {
-        absl::StatusOr<BucketEntries> entries = key_value::EntriesOf(read);
-        const bool was_current = std::exchange(is_current, entries.ok());
-        if (!entries.ok()) return report(key_value::InBucket(bucket, entries.status()));
-        entries->changed = key_value::ChangedKeys(delivered, entries->values);
-        if (was_current && entries->changed.empty()) return;
-        report(entries);
-        delivered = std::move(entries->values);
-      }));
 }
 
 }  // namespace ringleader

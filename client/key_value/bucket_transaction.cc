@@ -1,6 +1,6 @@
 // Turns the conditions and writes of a BucketTransaction into one action for each key.
 #include "client/key_value/bucket_items.h"
-#include "client/key_value_runtime.h"
+#include "client/key_value/handles.h"
 #include "client/table/error_hints.h"
 #include "common/probes/mutants.h"
 
@@ -103,7 +103,7 @@ Future<absl::Status> BucketTransaction::CommitAsync() const {
     causes.push_back(absl::StrCat("the condition on an item of ", other.table, " does not hold"));
   }
   return Future<absl::Status>::Start([&](auto done) {
-    bucket_.runtime_->connection().TransactWriteAsync(
+    key_value::Handles::ClientOf(bucket_).TransactWriteAsync(
         actions, {},
         [bucket = bucket_, messages = std::move(causes),
          done](const absl::StatusOr<TransactionResult>& result) {

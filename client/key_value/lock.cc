@@ -4,24 +4,18 @@
 #include "client/key_value/open_table.h"
 
 namespace ringleader {
-namespace {
-
-// A new table would start its tokens again, so the table is protected from deletion.
-key_value::TableShape LocksShape() {
-  return {"a table of locks", {KeySchema{{"name"}}}, {.deletion_protection = true}};
-}
-
-}  // namespace
 
 absl::StatusOr<LockTable> Client::OpenLocks(absl::string_view table) {
-  ASSIGN_OR_RETURN(const key_value::OpenedTable opened,
-                   key_value::OpenTable(*this, table, LocksShape(), /*may_create=*/true));
+  ASSIGN_OR_RETURN(
+      const key_value::OpenedTable opened,
+      key_value::OpenTable(*this, table, key_value::LocksShape(), /*may_create=*/true));
   return LockTable(Table(table), *opened.runtime);
 }
 
 absl::StatusOr<LockTable> Client::OpenExistingLocks(absl::string_view table) {
-  ASSIGN_OR_RETURN(const key_value::OpenedTable opened,
-                   key_value::OpenTable(*this, table, LocksShape(), /*may_create=*/false));
+  ASSIGN_OR_RETURN(
+      const key_value::OpenedTable opened,
+      key_value::OpenTable(*this, table, key_value::LocksShape(), /*may_create=*/false));
   return LockTable(Table(table), *opened.runtime);
 }
 

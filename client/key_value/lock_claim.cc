@@ -7,6 +7,7 @@
 #include "client/cache/client_name.h"
 #include "client/client_request.h"
 #include "client/errors.h"
+#include "client/key_value/handles.h"
 #include "client/table/error_hints.h"
 #include "common/probes/mutants.h"
 
@@ -15,32 +16,18 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// A renewal starts after a third of the term, and a dead waiter's lease can delay it by a second.
-constexpr milliseconds kLockTermMin = std::chrono::seconds(3);
-constexpr milliseconds kLockTermMax = std::chrono::hours(1);
-// A waiter adds this to the drift, for small steps of its clock.
-constexpr Duration kTakeOverMargin = milliseconds(100);
 // Timers do not count the time that a machine sleeps, so the clock is read at least this often.
 constexpr Duration kLockStepMax = std::chrono::seconds(1);
-constexpr const char* kIsHolder = "holder = :holder";
 
 absl::Status CheckLockOptions(absl::string_view name, const LockOptions& options) {
   RETURN_IF_ERROR(CheckLockName(name));
-  if (options.term < kLockTermMin || options.term > kLockTermMax)
-    return MakeError(ErrorKind::kValidation, "the term must be between 3 seconds and an hour");
+  RETURN_IF_ERROR(CheckLockTerm(options.term));
   if (!(options.clock_drift >= 0 && options.clock_drift <= 0.5))
     return MakeError(ErrorKind::kValidation, "clock_drift must be between 0 and 0.5");
   return absl::OkStatus();
 }
 
-WatchCallback<Snapshot> ErrorsTo(std::function<void(const absl::Status&)> callback) {
-  return [report = std::move(callback)](const absl::StatusOr<Snapshot>& lost) {
-    if (report) report(lost.status());
-  };
-}
-
-std::string NameOfClient(const client::Connection& connection) {
-  std::string name = connection.name().empty() ? client::DefaultClientName() : connection.name();
+std::string PrintableName(std::string name) {
   name.resize(std::min(name.size(), client::kClientNameBytesMax));
   std::ranges::replace_if(
       name, [](char each) { return each < ' ' || each > '~'; }, '?');
@@ -64,6 +51,7 @@ LockClaim::LockClaim(Runtime& runtime, TableHandle table, absl::string_view name
                      LockOptions options)
     : runtime_(runtime.shared_from_this()),
       table_(std::move(table)),
+      client_owner_(Handles::ClientOf(table_).Retain()),
       name_(name),
       watch_key_(WatchKeyOf(client::GetRequest(table_.name(), *LockKey(name).item(), {}))),
       on_lost_(
@@ -75,7 +63,7 @@ LockClaim::LockClaim(Runtime& runtime, TableHandle table, absl::string_view name
       began_(runtime.clock().Now()) {}
 
 void LockClaim::After(Duration delay, void (LockClaim::*step)()) {
-  runtime_->connection().executor().PostAfter(
+  runtime_->executor().PostAfter(
       std::min(delay, kLockStepMax), [weak = weak_from_this(), step, number = ++step_] {
         if (const auto self = weak.lock(); self != nullptr && self->step_ == number)
           (*self.*step)();
@@ -102,6 +90,7 @@ void LockClaim::End(const absl::Status& cause) {
   if (before == State::kHolding) return on_lost_->Offer(Named(cause));
   // An attempt with an unknown outcome may have taken the lock.
   if (before == State::kWaiting && token_ != 0) Free({}, [](const auto&) {});
+  if (remote_.has_value()) return std::exchange(remote_, std::nullopt)->done(Named(cause));
   std::exchange(acquired_, nullptr)(Named(cause));
 }
 
@@ -115,6 +104,14 @@ Future<absl::StatusOr<LockHandle>> LockClaim::Acquire() {
   });
 }
 
+void LockClaim::Offer(RemoteWaiter remote) {
+  absl::Status valid = CheckLockOptions(name_, options_);
+  valid.Update(CheckLockTerm(remote.waiter.term));
+  if (!valid.ok()) return remote.done(Named(valid));
+  remote_ = std::move(remote);
+  Start();
+}
+
 // The closer keeps the claim alive until it ends.
 void LockClaim::Start() {
   id_ = runtime_->NewId();
@@ -125,10 +122,12 @@ void LockClaim::Start() {
         self->End(MakeError(ErrorKind::kDeadline, "the wait was stopped"));
     });
   });
-  queue_ = std::make_shared<LockQueue>(
-      *runtime_, table_, name_,
-      LockQueue::Waiter{id_, NameOfClient(runtime_->connection()), options_.term},
-      [this] { DecideSoon(); });
+  LockQueue::Waiter waiter{.client = runtime_->name(), .term = options_.term};
+  if (remote_.has_value()) waiter = remote_->waiter;
+  if (waiter.id == 0) waiter.id = id_;
+  if (waiter.client.empty()) waiter.client = client::DefaultClientName();
+  client_ = waiter.client = PrintableName(waiter.client);
+  queue_ = std::make_shared<LockQueue>(*runtime_, table_, name_, waiter, [this] { DecideSoon(); });
   queue_->Look();
   ReadItem();
 }
@@ -140,12 +139,25 @@ void LockClaim::DecideSoon() {
 void LockClaim::ReadItem() {
   read_.reset();
   is_reading_ = true;
-  ReadTimedItem(*runtime_, table_.name(), name_)
+  ReadTimedItem(*runtime_, table_, name_)
       .OnReady([self = shared_from_this()](const absl::StatusOr<TimedItem>& read) {
         self->is_reading_ = false;
         if (!read.ok()) return self->NoteItem(read.status());
         if (!read->snapshot.items.empty()) self->timed_ = *read;
         self->NoteItem(read->snapshot);
+      });
+}
+
+// A waiter that becomes first has then already counted the term of a dead holder.
+void LockClaim::Glance() {
+  const Instant now = runtime_->clock().Now();
+  if (glanced_.has_value() && WaiterElapsed(*glanced_, now) < kLockStepMax / 2) return;
+  if (!std::exchange(glanced_, now).has_value() || MUTANT("waiter-restarts-term")) return;
+  ReadTimedItem(*runtime_, table_, name_)
+      .OnReady([self = shared_from_this()](const absl::StatusOr<TimedItem>& read) {
+        // Any other read may be newer.
+        if (read.ok() && self->state_ == State::kWaiting && !self->read_.has_value())
+          self->NoteSighting(read->snapshot).IgnoreError();
       });
 }
 
@@ -159,14 +171,16 @@ void LockClaim::WatchItem(bool wanted) {
 }
 
 void LockClaim::NoteItem(const absl::StatusOr<Snapshot>& read) {
-  read_ = read.status();
-  if (read.ok() && (!seen_.has_value() || seen_->version != read->version)) {
-    const absl::StatusOr<LockRecord> record =
-        read->items.empty() ? LockRecord() : FromItem<LockRecord>(read->items.front());
-    read_ = record.status();
-    if (record.ok()) seen_ = Sighting{*record, read->version, runtime_->clock().Now()};
-  }
+  read_ = read.ok() ? NoteSighting(*read) : read.status();
   DecideSoon();
+}
+
+absl::Status LockClaim::NoteSighting(const Snapshot& item) {
+  if (seen_.has_value() && seen_->version == item.version) return absl::OkStatus();
+  const absl::StatusOr<LockRecord> record =
+      item.items.empty() ? LockRecord() : FromItem<LockRecord>(item.items.front());
+  if (record.ok()) seen_ = Sighting{*record, item.version, runtime_->clock().Now()};
+  return record.status();
 }
 
 bool LockClaim::IsOverdue() const {
@@ -179,6 +193,7 @@ void LockClaim::WaitFor(const absl::Status& reason, Duration pause) {
   if (reports_waiting_ && !reason.ok() &&
       std::exchange(reported_, KindOf(reason)) != KindOf(reason))
     on_waiting_->Offer(Named(reason));
+  if (remote_.has_value()) remote_->on_waiting(reason, queue_->waiter());
   if (!IsOverdue()) {
     const milliseconds wait_left =
         options_.wait_max -
@@ -207,7 +222,10 @@ void LockClaim::Decide() {
       read_.reset();
     }
     if (!ahead.has_value()) return WaitFor(absl::OkStatus(), kLockStepMax);
-    if (*ahead > 0) return WaitFor(ReasonToWait(seen_->record, *ahead), kLockStepMax);
+    if (*ahead > 0) {
+      if (*ahead < LockQueue::kAwakeWaiters) Glance();
+      return WaitFor(ReasonToWait(seen_->record, *ahead), kLockStepMax);
+    }
   }
   if (!read_.has_value()) return WatchItem(true);
   Compete();
@@ -216,15 +234,15 @@ void LockClaim::Decide() {
 void LockClaim::Compete() {
   const LockRecord& held = seen_->record;
   const milliseconds term(MUTANT("lock-taken-early") ? held.term_ms / 2 : held.term_ms);
-  const Duration left = std::chrono::ceil<Duration>(term / (1 - options_.clock_drift)) +
-                        kTakeOverMargin - WaiterElapsed(seen_->first_seen, runtime_->clock().Now());
+  const Duration left = TakeOverTime(term, options_.clock_drift) -
+                        WaiterElapsed(seen_->first_seen, runtime_->clock().Now());
   if (held.holder.value_or(id_) == id_ || left <= Duration(0)) return Take();
   const absl::Status reason = ReasonToWait(held, 0);
   if (IsOverdue()) {
     // Without this exception, callers that never wait for a term would never replace a dead holder.
     const bool seems_dead = held.renewed_ms < runtime_->clock().WallMicros() / 1000 - term.count();
     if (!seems_dead || overdue_version_.value_or(seen_->version) != seen_->version)
-      return End(MakeError(ErrorKind::kDeadline, reason.message()));
+      return End(remote_ ? reason : MakeError(ErrorKind::kDeadline, reason.message()));
     overdue_version_ = seen_->version;
   }
   WatchItem(true);
@@ -235,8 +253,7 @@ void LockClaim::Compete() {
 // A missing item is first created as a free lock, whose position then gives the token. Both writes
 // are updates, so a user who could not renew the lock is refused before taking it.
 void LockClaim::Take() {
-  const client::MapTable* const table =
-      runtime_->connection().router().map().FindTable(table_.name());
+  const client::MapTable* const table = runtime_->router().map().FindTable(table_.name());
   if (table != nullptr && table->description.schema().replication().id() != 0) {
     return End(MakeError(ErrorKind::kValidation,
                          "a global table cannot hold locks, because each region would grant them; "
@@ -263,8 +280,7 @@ void LockClaim::Take() {
     if (!MUTANT("lock-token-restarts") && !MUTANT("lock-token-repeats"))
       token_ = std::max(token_, timed_->LeastToken(sent));
     update += ", holder = :holder, client = :client, since_ms = :now";
-    options.values =
-        *Attributes{{":holder", id_}, {":client", NameOfClient(runtime_->connection())}}.item();
+    options.values = *Attributes{{":holder", id_}, {":client", client_}}.item();
     options.if_version = seen_->version;
   }
   const Attributes values = {{":token", creates ? 0 : token_},
@@ -286,6 +302,12 @@ void LockClaim::Taken(const absl::Status& status, const std::optional<Instant>& 
   }
   // After a slow response, too little of the term is left. The next attempt starts a new one.
   if (status.ok() && sent && HolderElapsed(*sent, runtime_->clock().Now()) < options_.term / 2) {
+    if (remote_.has_value()) {
+      state_ = State::kEnded;
+      StopWaiting();
+      runtime_->RemoveCloser(id_);
+      return std::exchange(remote_, std::nullopt)->done(LockOffer{id_, token_});
+    }
     state_ = State::kHolding;
     StopWaiting();
     {
@@ -322,10 +344,8 @@ void LockClaim::Maintain() {
   After(until_due > Duration(0) ? until_due : left, &LockClaim::Maintain);
   if (until_due > Duration(0) || std::exchange(is_renewing_, true)) return;
   const Instant sent = runtime_->clock().Now();
-  table_
-      .UpdateAsync(LockKey(name_), "SET renewed_ms = :now ADD renewals :one",
-                   {{":now", runtime_->clock().WallMicros() / 1000}, {":one", 1}, {":holder", id_}},
-                   {.condition = kIsHolder})
+  holding()
+      .Renew(options_.term, runtime_->clock())
       .OnReady([self = shared_from_this(), sent](const TableHandle::Written& written) {
         self->Renewed(written.status(), sent);
       });
@@ -360,14 +380,6 @@ Duration LockClaim::RemainingLocked() {
   return Duration(0);
 }
 
-TransactionAction LockClaim::Check() const {
-  return {.kind = TransactionAction::Kind::kCheck,
-          .table = table_.name(),
-          .item = *LockKey(name_).item(),
-          .condition = MUTANT("lock-check-passes") ? "fence <> :holder" : kIsHolder,
-          .values = *Attributes{{":holder", id_}}.item()};
-}
-
 Future<absl::Status> LockClaim::Release(milliseconds timeout) {
   if (runtime_->IsForked()) return Future<absl::Status>::Ready(Runtime::ClosedError());
   on_lost_->Close();
@@ -391,27 +403,13 @@ Future<absl::Status> LockClaim::Release(milliseconds timeout) {
 
 // A token that came from the node's clock is ahead of the position from before the acquisition.
 void LockClaim::Free(milliseconds timeout, Callback<WriteResult> done) {
-  if (!options_.remove_on_release || token_ <= timed_->position + 1)
-    return WriteFree(timeout, options_.remove_on_release, std::move(done));
-  ReadTimedItem(*runtime_, table_.name(), name_, timeout)
-      .OnReady([self = shared_from_this(), timeout, reply = std::move(done),
-                keeps_open = runtime_->KeepOpen()](const absl::StatusOr<TimedItem>& read) mutable {
-        self->WriteFree(timeout, read.ok() && self->token_ <= read->position, std::move(reply));
-      });
-}
-
-// A user who may not delete the item still frees the lock.
-void LockClaim::WriteFree(milliseconds timeout, bool removes, Callback<WriteResult> done) {
-  const Attributes holder = {{":holder", id_}};
-  const WriteOptions options{.condition = kIsHolder, .timeout = timeout};
-  (removes ? table_.RemoveAsync(LockKey(name_), "", holder, options)
-           : table_.UpdateAsync(LockKey(name_), "REMOVE holder", holder, options))
-      .OnReady([self = shared_from_this(), timeout, removes, reply = std::move(done),
-                keeps_open = runtime_->KeepOpen()](const TableHandle::Written& written) mutable {
-        if (!removes || KindOf(written.status()) != ErrorKind::kPermissionDenied)
-          return reply(written);
-        self->WriteFree(timeout, /*removes=*/false, std::move(reply));
-      });
+  using Removal = LockHolding::Removal;
+  Removal removal = Removal::kNone;
+  if (options_.remove_on_release)
+    removal = token_ <= timed_->position + 1 ? Removal::kPossible : Removal::kIfPossible;
+  holding().Free(*runtime_, removal, timeout,
+                 [self = shared_from_this(), reply = std::move(done)](
+                     const TableHandle::Written& written) mutable { reply(written); });
 }
 
 }  // namespace ringleader::key_value

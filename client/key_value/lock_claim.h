@@ -10,15 +10,20 @@
 //   4. Once Remaining() has returned zero to the application, it always does.
 //   5. The queue decides only when a waiter tries. Clients without one are therefore excluded too.
 //
+// A gateway makes a claim for a remote client with Offer. It takes the lock for the shortest term,
+// and then ends. That client's first renewal starts its holding, so no server renews for a client.
+//
 // Threads: any thread may call the public methods. The rest runs on the connection's executor.
 #ifndef RINGLEADER_CLIENT_KEY_VALUE_LOCK_CLAIM_H_
 #define RINGLEADER_CLIENT_KEY_VALUE_LOCK_CLAIM_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
 
+#include "client/key_value/lock_holding.h"
 #include "client/key_value/lock_queue.h"
 #include "client/key_value/lock_tokens.h"
 #include "client/key_value/mailbox.h"
@@ -27,11 +32,27 @@
 
 namespace ringleader::key_value {
 
+struct LockOffer {
+  uint64_t holder = 0;
+  uint64_t token = 0;
+};
+
+// The client for which a gateway waits. Its callbacks run on the executor.
+struct RemoteWaiter {
+  LockQueue::Waiter waiter;  // with the id 0, it is new
+  // Runs about once a second while the cluster answers. An OK reason is an unknown one.
+  std::function<void(const absl::Status& reason, const LockQueue::Waiter& place)> on_waiting;
+  // The wait ends with kConditionFailed if the lock is still taken after `wait_max`.
+  Callback<LockOffer> done;
+};
+
 class LockClaim : public std::enable_shared_from_this<LockClaim> {
  public:
   LockClaim(Runtime& runtime, TableHandle table, absl::string_view name, LockOptions options);
 
   Future<absl::StatusOr<LockHandle>> Acquire();
+  // Replaces Acquire, on the executor. The term of the options must be kLockTermMin.
+  void Offer(RemoteWaiter remote);
   // Waits until `on_waiting` has returned, unless the caller is that callback or the executor.
   void AwaitWaitingCallback() { on_waiting_->Close(); }
 
@@ -39,7 +60,7 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   Future<absl::Status> Release(std::chrono::milliseconds timeout);
   Duration Remaining();
   uint64_t token() const { return token_; }
-  TransactionAction Check() const;
+  TransactionAction Check() const { return holding().Check(); }
   Runtime& runtime() const { return *runtime_; }
 
  private:
@@ -51,6 +72,7 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
     Instant first_seen;
   };
 
+  LockHolding holding() const { return {table_, name_, id_}; }
   absl::Status Named(const absl::Status& error) const {
     return InLock(table_.name(), name_, error);
   }
@@ -60,8 +82,10 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
 
   void Start();
   void ReadItem();
+  void Glance();
   void WatchItem(bool wanted);
   void NoteItem(const absl::StatusOr<Snapshot>& read);
+  absl::Status NoteSighting(const Snapshot& item);
   void DecideSoon();
   void Decide();
   void Compete();
@@ -74,10 +98,10 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   void Renewed(const absl::Status& status, const Instant& sent);
   Duration RemainingLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Free(std::chrono::milliseconds timeout, Callback<WriteResult> done);
-  void WriteFree(std::chrono::milliseconds timeout, bool removes, Callback<WriteResult> done);
 
   const std::shared_ptr<Runtime> runtime_;
   const TableHandle table_;
+  const std::shared_ptr<void> client_owner_;
   const std::string name_;
   const std::string watch_key_;
   const std::shared_ptr<Mailbox> on_lost_;
@@ -92,11 +116,14 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   State state_ = State::kWaiting;
   uint64_t step_ = 0;  // the number of the only scheduled step that may run
   Callback<LockHandle> acquired_;
+  std::optional<RemoteWaiter> remote_;
+  std::string client_;  // the holder's name
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;
   std::shared_ptr<LockQueue> queue_;
   bool watches_item_ = false;
   bool is_reading_ = false;  // ReadItem is under way or scheduled
-  bool may_hold_ = false;    // the latest attempt may have been applied
+  std::optional<Instant> glanced_;
+  bool may_hold_ = false;  // the latest attempt may have been applied
   // The outcome of the latest read. It is empty while `seen_` may be outdated.
   std::optional<absl::Status> read_;
   ErrorKind reported_ = ErrorKind::kNone;  // the latest reason for waiting

@@ -6,6 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/client_request.h"
+#include "client/key_value/handles.h"
+#include "client/key_value/lock_holding.h"
 #include "client/key_value/lock_records.h"
 #include "client/key_value/lock_tokens.h"
 #include "client/key_value_runtime.h"
@@ -85,7 +87,7 @@ Future<absl::StatusOr<std::vector<LockState>>> CollectLocks(LockTable locks, std
 }
 
 // Deleting a queue or a bell can cost a waiter only its place or a period.
-bool IsUnusedLockItem(const Item& item, int64_t before_ms) {
+bool IsUnusedLockItem(const Item& item, int64_t before_ms, const Clock& clock) {
   const std::string name = Get<std::string>(item, "name").value_or("");
   if (absl::StartsWith(name, kLockBellPrefix)) return true;
   if (absl::StartsWith(name, kLockQueuePrefix)) {
@@ -95,21 +97,32 @@ bool IsUnusedLockItem(const Item& item, int64_t before_ms) {
   }
   const absl::StatusOr<LockRecord> lock = FromItem<LockRecord>(item);
   return lock.ok() && lock->renewed_ms <= before_ms &&
-         (!lock->holder.has_value() || MUTANT("prune-removes-held"));
+         (!IsHeld(*lock) || lock->renewed_ms + lock->term_ms < clock.WallMicros() / 1000 ||
+          MUTANT("prune-removes-held"));
 }
+
+bool HasHolder(const Item& lock) { return lock.Find("holder") != nullptr; }
 
 // Returns true if it has deleted a lock. A scan has no versions, so the item is read again.
 Future<absl::StatusOr<bool>> PruneLockItem(Runtime* runtime, TableHandle table, std::string name,
                                            int64_t before_ms) {
   const Attributes key = LockKey(name);
-  auto sent = ReadTimedItem(*runtime, table.name(), name);
+  auto sent = ReadTimedItem(*runtime, table, name);
   const absl::StatusOr<TimedItem> read = co_await sent;
   if (!read.ok()) co_return read.status();
   const std::vector<Item>& items = read->snapshot.items;
-  if (items.empty() || !IsUnusedLockItem(items.front(), before_ms)) co_return false;
+  if (items.empty() || !IsUnusedLockItem(items.front(), before_ms, runtime->clock()))
+    co_return false;
   // A restored item may have a token that its new log has not reached.
   const absl::StatusOr<uint64_t> token = Get<uint64_t>(items.front(), "fence");
   if (token.value_or(0) > read->position) co_return false;
+  // Like a waiter, it ends a holding only after a whole term without a change of the version.
+  if (HasHolder(items.front()) && !MUTANT("prune-removes-held")) {
+    const std::chrono::milliseconds term(Get<uint32_t>(items.front(), "term_ms").value_or(0));
+    auto pause = runtime->Pause(TakeOverTime(term, LockOptions().clock_drift));
+    const bool has_passed = co_await pause;
+    if (!has_passed) co_return Runtime::ClosedError();
+  }
   WriteOptions unchanged;
   unchanged.if_version = read->snapshot.version;
   const Attributes no_values;
@@ -126,15 +139,21 @@ Future<absl::StatusOr<uint64_t>> PruneLockItems(Runtime* runtime, TableHandle ta
                                                 ItemRange<Item> items, int64_t before_ms) {
   uint64_t pruned = 0;
   absl::Status failure;
-  while (items.has_more_pages() && failure.ok()) {
-    auto next = items.NextPageAsync();
-    const absl::StatusOr<std::vector<Item>> page = co_await next;
-    failure = page.status();
-    if (!page.ok()) break;
+  std::vector<Future<absl::StatusOr<bool>>> waiting;  // for a term; all pages wait together
+  while ((items.has_more_pages() && failure.ok()) || !waiting.empty()) {
     std::vector<Future<absl::StatusOr<bool>>> removals;
-    for (const Item& item : *page) {
-      if (IsUnusedLockItem(item, before_ms))
-        removals.push_back(PruneLockItem(runtime, table, item.Find("name")->string(), before_ms));
+    if (items.has_more_pages() && failure.ok()) {
+      auto next = items.NextPageAsync();
+      const absl::StatusOr<std::vector<Item>> page = co_await next;
+      failure = page.status();
+      if (!page.ok()) continue;
+      for (const Item& item : *page) {
+        if (!IsUnusedLockItem(item, before_ms, runtime->clock())) continue;
+        (HasHolder(item) ? waiting : removals)
+            .push_back(PruneLockItem(runtime, table, item.Find("name")->string(), before_ms));
+      }
+    } else {
+      removals.swap(waiting);
     }
     auto all = WhenAll(std::move(removals));
     const std::vector<absl::StatusOr<bool>> results = co_await all;
@@ -161,7 +180,7 @@ Future<absl::StatusOr<LockState>> LockTable::InspectAsync(absl::string_view name
   return Future<absl::StatusOr<LockState>>::Start([&](auto done) {
     if (const absl::Status valid = key_value::CheckLockName(name); !valid.ok())
       return done(key_value::InLock(table_.name(), name, valid));
-    runtime_->connection().ExecuteAll(
+    key_value::Handles::ClientOf(table_).ExecuteAll(
         {client::GetRequest(table_.name(), *key_value::LockKey(name).item(), {}),
          client::GetRequest(table_.name(), *key_value::LockQueueKey(name).item(), {})},
         [done, table = table_.name(), lock = std::string(name)](const auto& responses) {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/client_request.h"
+#include "client/key_value/handles.h"
 #include "common/probes/mutants.h"
 
 namespace ringleader::key_value {
@@ -15,6 +16,7 @@ namespace {
 constexpr uint64_t kQueuePlaces = 256;
 // This keeps an update within the size of an expression.
 constexpr size_t kRemovalsMax = 100;
+constexpr int kRestingPeriods = 20;
 
 // Rings for the first live waiter, or deletes the queue if it has none. If either write fails, the
 // waiter finds its turn within a period, or the item stays until it is pruned.
@@ -38,8 +40,10 @@ LockQueue::LockQueue(Runtime& runtime, TableHandle table, absl::string_view name
                      std::function<void()> on_change)
     : runtime_(runtime.shared_from_this()),
       table_(std::move(table)),
+      client_owner_(Handles::ClientOf(table_).Retain()),
       key_(LockQueueKey(name)),
       waiter_(std::move(waiter)),
+      listener_(runtime.NewId()),
       since_ms_(runtime.clock().WallMicros() / 1000),
       bell_key_(WatchKeyOf(client::GetRequest(table_.name(), *LockBellKey(waiter_.id).item(), {}))),
       on_change_(std::move(on_change)) {}
@@ -58,7 +62,7 @@ void LockQueue::Join() {
 
 void LockQueue::Leave() {
   if (std::exchange(on_change_, nullptr) == nullptr) return;
-  runtime_->connection().executor().Cancel(write_timer_);
+  runtime_->executor().Cancel(write_timer_);
   WatchBell(false);
   if (may_be_listed_) keeps_open_ = runtime_->KeepOpen();
   Advance();
@@ -68,7 +72,7 @@ void LockQueue::Advance() {
   if (is_busy_) return;
   if (on_change_ == nullptr) return Depart();
   const bool is_full =
-      !ticket_.has_value() && others_.size() - DeadWaiters().size() >= kQueuePlaces;
+      !waiter_.ticket.has_value() && others_.size() - DeadWaiters().size() >= kQueuePlaces;
   const bool writes = std::exchange(wants_write_, false);
   if (!std::exchange(wants_read_, false) && !writes) return;
   is_busy_ = true;
@@ -83,12 +87,26 @@ Duration LockQueue::Period() const {
                   milliseconds(5 * waiters));
 }
 
+bool LockQueue::MayRest() const {
+  return waiter_.ticket.has_value() && ahead_.value_or(0) >= kAwakeWaiters &&
+         DeadWaiters().empty() &&
+         (!head_changed_.has_value() ||
+          WaiterElapsed(*head_changed_, runtime_->clock().Now()) > 3 * Period());
+}
+
+void LockQueue::Tick() {
+  write_timer_ = 0;
+  (MayRest() && --resting_ticks_ > 0 ? wants_read_ : wants_write_) = true;
+  Advance();
+}
+
 // The read bypasses the cache, because a lease would delay the next write of the queue.
 void LockQueue::Read() {
-  runtime_->connection().ExecuteAll(
-      {client::GetRequest(table_.name(), *key_.item(), {})},
-      [self = shared_from_this(), sent = runtime_->clock().Now()](const auto& responses) {
-        const absl::StatusOr<ReadResult> read = client::ReadResultOf(responses.front());
+  Handles::ClientOf(table_).Execute(
+      client::GetRequest(table_.name(), *key_.item(), {}),
+      [self = shared_from_this(),
+       sent = runtime_->clock().Now()](const data::v1::Response& response) {
+        const absl::StatusOr<ReadResult> read = client::ReadResultOf(response);
         read.ok() ? self->Take(read->item, sent) : self->Take(read.status(), sent);
       });
 }
@@ -114,19 +132,22 @@ std::string LockQueue::Removals(const std::vector<uint64_t>& ids, Names& names) 
 
 void LockQueue::Write() {
   may_be_listed_ = true;
-  const WaiterRecord record{waiter_.client, since_ms_, runtime_->clock().WallMicros() / 1000,
-                            static_cast<uint32_t>(Period() / std::chrono::milliseconds(1))};
+  WaiterRecord record{waiter_.client, since_ms_, runtime_->clock().WallMicros() / 1000,
+                      static_cast<uint32_t>(Period() / std::chrono::milliseconds(1))};
+  resting_ticks_ = MayRest() ? kRestingPeriods : 0;
+  if (resting_ticks_ > 0)
+    record.awake_period_ms = std::exchange(record.period_ms, record.period_ms * kRestingPeriods);
   WriteOptions options{.names = {{"#ticket", absl::StrCat(kTicketPrefix, waiter_.id)},
                                  {"#waiter", absl::StrCat(kWaiterPrefix, waiter_.id)}},
                        .return_values = ReturnValues::kAllNew};
   const std::vector<uint64_t> dead = DeadWaiters();
   std::string update = Removals(dead, options.names) + " SET #waiter = :record, #ticket = ";
   Attributes values;
-  if (ticket_.has_value()) {
+  if (waiter_.ticket.has_value()) {
     // A queue that was deleted and created again has not issued this ticket.
     options.condition = "tickets > :ticket";
     update += ":ticket";
-    values = {{":record", record}, {":ticket", *ticket_}};
+    values = {{":record", record}, {":ticket", *waiter_.ticket}};
   } else {
     options.condition = "attribute_not_exists(tickets) OR tickets < :end";
     update += "if_not_exists(tickets, :zero) ADD tickets :one";
@@ -139,7 +160,7 @@ void LockQueue::Write() {
         if (written.ok()) return self->Take(written->item, sent);
         if (KindOf(written.status()) != ErrorKind::kConditionFailed)
           return self->Take(written.status(), sent);
-        self->ticket_.reset();
+        self->waiter_.ticket.reset();
         self->Read();
       });
 }
@@ -166,19 +187,17 @@ void LockQueue::Take(const absl::StatusOr<Item>& queue, const Instant& sent) {
   // The others could not write during an outage either.
   if (!queue.ok() || WaiterElapsed(sent, runtime_->clock().Now()) > 2 * Period()) others_.clear();
   ahead_ = queue.ok() ? NoteWaiters(*queue, sent) : 0;
-  WatchBell(ticket_.has_value() && *ahead_ > 0);
+  WatchBell(waiter_.ticket.has_value() && *ahead_ > 0);
   if (has_joined_ && write_timer_ == 0) {
     // Those that wait outside a full queue must not all try at the same moment.
-    const Duration pause =
-        ticket_.has_value() ? Period() : Period() * static_cast<int64_t>(1 + waiter_.id % 16) / 16;
-    write_timer_ = runtime_->connection().executor().PostAfter(pause, [self = shared_from_this()] {
-      self->write_timer_ = 0;
-      self->wants_write_ = true;
-      self->Advance();
-    });
+    const Duration pause = waiter_.ticket.has_value()
+                               ? Period()
+                               : Period() * static_cast<int64_t>(1 + waiter_.id % 16) / 16;
+    write_timer_ =
+        runtime_->executor().PostAfter(pause, [self = shared_from_this()] { self->Tick(); });
   }
   // A response to Look says nothing about the place that Join has asked for since.
-  if (wants_write_ && !ticket_.has_value()) ahead_.reset();
+  if (wants_write_ && !waiter_.ticket.has_value()) ahead_.reset();
   Advance();
   on_change_();
 }
@@ -188,29 +207,51 @@ size_t LockQueue::NoteWaiters(const Item& queue, const Instant& sent) {
   tickets_ = Get<uint64_t>(queue, "tickets").value_or(0);
   const std::vector<QueuedWaiter> waiters = WaitersIn(queue);
   const auto own = std::ranges::find(waiters, waiter_.id, &QueuedWaiter::id);
-  if (own != waiters.end()) ticket_ = own->ticket;
+  if (own != waiters.end()) waiter_.ticket = own->ticket;
+  const bool has_new_head = NoteHead(waiters);
+  if (resting_ticks_ > 0 && (has_new_head || own == waiters.end())) wants_write_ = true;
   const std::map<uint64_t, Sighting> before = std::exchange(others_, {});
+  const uint64_t own_ticket = waiter_.ticket.value_or(UINT64_MAX);
   size_t ahead = 0;
   for (const QueuedWaiter& other : waiters) {
     if (other.id == waiter_.id) continue;
     const auto known = before.find(other.id);
     Sighting seen{other.record.renewed_ms, runtime_->clock().Now()};
-    if (known != before.end() && known->second.renewed_ms == seen.renewed_ms) seen = known->second;
-    const Duration silence_max = std::chrono::milliseconds(other.record.period_ms) * 5 / 2;
-    seen.is_dead =
-        WaiterElapsed(seen.first_seen, sent) > silence_max && !MUTANT("queue-keeps-dead");
+    if (known != before.end() && known->second.renewed_ms == seen.renewed_ms) {
+      seen = known->second;
+      if (has_new_head && !seen.stirred.has_value()) seen.stirred = runtime_->clock().Now();
+    }
+    // A live waiter does not rest near the front, so this one has missed a change.
+    if (ahead < kAwakeWaiters / 2 && !seen.stirred.has_value() && other.ticket < own_ticket)
+      seen.stirred = runtime_->clock().Now();
+    const auto is_late = [&sent](const std::optional<Instant>& since,
+                                 std::optional<uint32_t> period_ms) {
+      return since.has_value() && period_ms.has_value() &&
+             WaiterElapsed(*since, sent) > std::chrono::milliseconds(*period_ms) * 5 / 2;
+    };
+    seen.is_dead = (is_late(seen.first_seen, other.record.period_ms) ||
+                    is_late(seen.stirred, other.record.awake_period_ms)) &&
+                   !MUTANT("queue-keeps-dead");
     others_[other.id] = seen;
-    if (!seen.is_dead && other.ticket < ticket_.value_or(UINT64_MAX)) ++ahead;
+    if (!seen.is_dead && other.ticket < own_ticket) ++ahead;
   }
   return MUTANT("queue-is-ignored") ? 0 : ahead;
+}
+
+// Returns true if the head has changed.
+bool LockQueue::NoteHead(const std::vector<QueuedWaiter>& waiters) {
+  const uint64_t head = waiters.empty() ? 0 : waiters.front().id;
+  if (std::exchange(head_, head).value_or(head) == head) return false;
+  head_changed_ = runtime_->clock().Now();
+  return true;
 }
 
 // The first value of the bell counts as a ring, because one may have come before the watch.
 void LockQueue::WatchBell(bool wanted) {
   if (std::exchange(watches_bell_, wanted) == wanted) return;
-  if (!wanted) return runtime_->reads().Remove(bell_key_, waiter_.id);
+  if (!wanted) return runtime_->reads().Remove(bell_key_, listener_);
   runtime_->reads().Follow(
-      bell_key_, waiter_.id,
+      bell_key_, listener_,
       [this, heard = std::shared_ptr<const Snapshot>()](
           const absl::StatusOr<WatchedResult>& bell) mutable {
         if (bell.ok() && std::exchange(heard, bell->snapshot) != bell->snapshot) Look();

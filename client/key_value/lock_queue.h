@@ -8,6 +8,10 @@
 // times run side by side, so several dead waiters cost no more than one. A waiter that was removed
 // by mistake returns with its ticket.
 //
+// Each write logs the whole queue. While its head stays the same, the waiters far behind therefore
+// **rest**: they mostly read instead of writing. After a change of the head they write at once, and
+// the others judge them by the usual period again.
+//
 // The queue plays no part in exclusion. A waiter that cannot use it, for lack of a permission or in
 // an outage, competes for the lock as if it were first.
 //
@@ -30,10 +34,14 @@ namespace ringleader::key_value {
 
 class LockQueue : public std::enable_shared_from_this<LockQueue> {
  public:
+  // So many waiters at the front never rest.
+  static constexpr size_t kAwakeWaiters = 16;
+
   struct Waiter {
     uint64_t id = 0;
     std::string client;
     std::chrono::milliseconds term{0};
+    std::optional<uint64_t> ticket = std::nullopt;  // its place, once it has had one
   };
 
   // `on_change` runs after each response, until Leave.
@@ -49,16 +57,20 @@ class LockQueue : public std::enable_shared_from_this<LockQueue> {
 
   // Returns the number of live waiters that are ahead, or nothing until that is known.
   std::optional<size_t> ahead() const { return ahead_; }
+  const Waiter& waiter() const { return waiter_; }
 
  private:
   // The latest change of another waiter's record.
   struct Sighting {
     int64_t renewed_ms = 0;
     Instant first_seen;
+    std::optional<Instant> stirred = std::nullopt;  // the first change of the head since then
     bool is_dead = false;
   };
 
   void Advance();
+  bool MayRest() const;
+  void Tick();
   void Read();
   void Write();
   void Depart();
@@ -66,13 +78,16 @@ class LockQueue : public std::enable_shared_from_this<LockQueue> {
   static std::string Removals(const std::vector<uint64_t>& ids, Names& names);
   void Take(const absl::StatusOr<Item>& queue, const Instant& sent);
   size_t NoteWaiters(const Item& queue, const Instant& sent);
+  bool NoteHead(const std::vector<QueuedWaiter>& waiters);
   void WatchBell(bool wanted);
   Duration Period() const;
 
   const std::shared_ptr<Runtime> runtime_;
   const TableHandle table_;
+  const std::shared_ptr<void> client_owner_;
   const Attributes key_;
-  const Waiter waiter_;
+  Waiter waiter_;
+  const uint64_t listener_;  // two claims of a reconnected waiter may overlap
   const int64_t since_ms_;
   const std::string bell_key_;
   std::function<void()> on_change_;  // null once it has left
@@ -86,8 +101,10 @@ class LockQueue : public std::enable_shared_from_this<LockQueue> {
   TimerId write_timer_ = 0;
   std::shared_ptr<void> keeps_open_;  // from Leave until the departure is sent
 
-  std::optional<uint64_t> ticket_;
-  uint64_t tickets_ = 0;  // that the queue had issued at the latest response
+  std::optional<uint64_t> head_;
+  std::optional<Instant> head_changed_;
+  int resting_ticks_ = 0;  // until the next write
+  uint64_t tickets_ = 0;   // that the queue had issued at the latest response
   std::optional<size_t> ahead_;
   std::map<uint64_t, Sighting> others_;
 };

@@ -38,12 +38,12 @@ struct LockRecord {
   std::optional<uint64_t> holder;  // the id of the claim; missing while the lock is free
   uint64_t fence = 0;              // the token; 0 until the item's first holder
   uint32_t term_ms = 0;
-  int64_t renewed_ms = 0;  // by the holder's time of day
+  int64_t renewed_ms = 0;  // since 1970
   Binary value;
   // Clients before release 0.11 leave these out.
   std::optional<std::string> client =
       std::nullopt;  // PROGRAM@HOST, or the name that the client was given
-  std::optional<int64_t> since_ms = std::nullopt;  // when it took the lock, by its time of day
+  std::optional<int64_t> since_ms = std::nullopt;  // when it took the lock
 };
 RINGLEADER_ITEM(LockRecord, name, holder, fence, term_ms, renewed_ms, value, client, since_ms);
 
@@ -54,11 +54,13 @@ inline bool IsHeld(const LockRecord& lock) {
 // A waiter that has died stays in the queue until another waiter removes it.
 struct WaiterRecord {
   std::string client;
-  int64_t since_ms = 0;    // when it began to wait, by its time of day
+  int64_t since_ms = 0;    // when it began to wait
   int64_t renewed_ms = 0;  // when it last rewrote this record
   uint32_t period_ms = 0;  // the time until it will do so again
+  // Only while it rests (lock_queue.h): the period in which it notices a new head of the queue.
+  std::optional<uint32_t> awake_period_ms = std::nullopt;
 };
-RINGLEADER_ITEM(WaiterRecord, client, since_ms, renewed_ms, period_ms);
+RINGLEADER_ITEM(WaiterRecord, client, since_ms, renewed_ms, period_ms, awake_period_ms);
 
 struct QueuedWaiter {
   uint64_t id = 0;

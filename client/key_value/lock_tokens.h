@@ -14,6 +14,7 @@
 #include <cstdint>
 
 #include "client/key_value_runtime.h"
+#include "ringleader/table.h"
 
 namespace ringleader::key_value {
 
@@ -31,7 +32,7 @@ struct TimedItem {
 
 // The read takes no lease, which the next write of the item would have to revoke. A `timeout` of
 // zero is the client's.
-Future<absl::StatusOr<TimedItem>> ReadTimedItem(Runtime& runtime, absl::string_view table,
+Future<absl::StatusOr<TimedItem>> ReadTimedItem(Runtime& runtime, const TableHandle& table,
                                                 absl::string_view name,
                                                 std::chrono::milliseconds timeout = {});
 

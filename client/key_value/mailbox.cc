@@ -4,6 +4,12 @@
 
 namespace ringleader::key_value {
 
+WatchCallback<Snapshot> ErrorsTo(std::function<void(const absl::Status&)> callback) {
+  return [report = std::move(callback)](const absl::StatusOr<Snapshot>& lost) {
+    if (report) report(lost.status());
+  };
+}
+
 void Mailbox::Offer(Result result) {
   {
     MutexLock lock(mutex_);

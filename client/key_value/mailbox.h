@@ -5,6 +5,7 @@
 #ifndef RINGLEADER_CLIENT_KEY_VALUE_MAILBOX_H_
 #define RINGLEADER_CLIENT_KEY_VALUE_MAILBOX_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -12,6 +13,9 @@
 #include "client/key_value_runtime.h"
 
 namespace ringleader::key_value {
+
+// Adapts a callback that takes only errors, and may be empty.
+WatchCallback<Snapshot> ErrorsTo(std::function<void(const absl::Status&)> callback);
 
 class Mailbox : public std::enable_shared_from_this<Mailbox> {
  public:

@@ -1,8 +1,11 @@
 #include "client/key_value/open_table.h"
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/key_value/bucket_items.h"
 #include "client/table/error_hints.h"
 #include "client/table_messages.h"
 #include "common/base/logging.h"
@@ -10,60 +13,183 @@
 namespace ringleader::key_value {
 namespace {
 
+using TableAnswer = absl::StatusOr<coordinator::v1::TableResponse>;
+
 std::string KeyInWords(const KeySchema& key) {
   if (!key.sort.has_value())
     return absl::StrCat("only the string key \"", key.partition.name, "\"");
   return absl::StrCat("the string keys \"", key.partition.name, "\" and \"", key.sort->name, "\"");
 }
 
-// Every call hides expired items by itself, so a failure only postpones their deletion.
-void RestoreExpiry(Client& client, absl::string_view name, const std::string& attribute) {
-  const absl::Status status = client.UpdateTable(name, {.expiry_attribute = attribute}).status();
-  if (status.ok()) return;
-  LogWarning("Ringleader does not delete the expired items of ", name,
-             " until its expiry attribute is set to \"", attribute, "\": ", status.message());
+const model::TableSchema* FindActiveTable(const Runtime& runtime, absl::string_view name) {
+  const client::MapTable* const table = runtime.router().map().FindTable(name);
+  const bool is_active =
+      table != nullptr && table->description.state() == coordinator::v1::TABLE_STATE_ACTIVE;
+  return is_active ? &table->schema : nullptr;
 }
 
+absl::Status CannotOpen(absl::string_view name, const TableShape& shape,
+                        const absl::Status& error) {
+  return client::WithErrorMessage(
+      error, absl::StrCat("cannot open ", name, " as ", shape.purpose, ": ", error.message()));
+}
+
+absl::StatusOr<OpenedTable> OpenedAs(Runtime& runtime, const model::TableSchema& table,
+                                     const TableShape& shape) {
+  std::string misfit;
+  if (std::ranges::find(shape.keys, table.key) == shape.keys.end()) {
+    misfit = absl::StrCat("the table must have ", KeyInWords(shape.keys.front()),
+                          ", and its keys cannot change; choose another name");
+  } else if (!table.expiry_attribute.empty() &&
+             table.expiry_attribute != shape.options.expiry_attribute) {
+    misfit = absl::StrCat("the table has the expiry attribute \"", table.expiry_attribute,
+                          "\"; turn its expiry off, or choose another name");
+  } else {
+    return OpenedTable{&runtime, table.key.sort.has_value()};
+  }
+  return CannotOpen(table.name, shape, MakeError(ErrorKind::kValidation, misfit));
+}
+
+// TableOpening is the part of OpenTableAsync that has to wait.
+class TableOpening : public std::enable_shared_from_this<TableOpening> {
+ public:
+  TableOpening(client::RequestClient& client, Runtime& runtime, absl::string_view name,
+               const TableShape& shape, bool may_create, Callback<OpenedTable> done)
+      : client_(client),
+        client_owner_(client.Retain()),
+        runtime_(runtime),
+        name_(name),
+        shape_(shape),
+        may_create_(may_create),
+        done_(std::move(done)) {}
+
+  void Start() {
+    if (FindActiveTable(runtime_, name_) != nullptr) return AwaitTable();
+    coordinator::v1::TableRequest request;
+    request.set_name(name_);
+    Call("DescribeTable", request, &TableOpening::Described);
+  }
+
+ private:
+  void Call(absl::string_view method, const google::protobuf::MessageLite& request,
+            void (TableOpening::*next)(const absl::Status&)) {
+    client_.CallOnTable(method, name_, !shape_.options.expiry_attribute.empty(), request,
+                        [self = shared_from_this(), next](const TableAnswer& answer) {
+                          self->deadline_ = self->runtime_.router().Now() +
+                                            self->runtime_.router().options().timeout;
+                          (*self.*next)(answer.status());
+                        });
+  }
+  void Fail(const absl::Status& error) { done_(CannotOpen(name_, shape_, error)); }
+
+  void Described(const absl::Status& status) {
+    const ErrorKind kind = KindOf(status);
+    if (kind != ErrorKind::kNotFound && kind != ErrorKind::kTableNotFound) return Created(status);
+    if (!may_create_) return Fail(MakeError(ErrorKind::kTableNotFound, status.message()));
+    const model::TableSchema schema{.name = name_, .key = shape_.keys.front()};
+    if (const absl::Status valid = schema.Validate(); !valid.ok())
+      return Fail(MakeError(ErrorKind::kValidation, valid.message()));
+    auto request = client::CreateTableRequestOf(name_, schema.key, shape_.options);
+    if (!request.ok()) return Fail(request.status());
+    request->set_request_id(runtime_.NewId());
+    Call("CreateTable", *request, &TableOpening::Created);
+  }
+
+  // Another client may be creating the same table.
+  void Created(const absl::Status& status) {
+    const ErrorKind kind = KindOf(status);
+    if (!status.ok() && kind != ErrorKind::kTableExists && kind != ErrorKind::kTableInUse)
+      return Fail(status);
+    AwaitTable();
+  }
+
+  void AwaitTable() {
+    const model::TableSchema* const table = FindActiveTable(runtime_, name_);
+    const Duration left = deadline_ - runtime_.router().Now();
+    if (table != nullptr) {
+      const absl::StatusOr<OpenedTable> opened = OpenedAs(runtime_, *table, shape_);
+      if (!opened.ok() || !may_create_ ||
+          table->expiry_attribute == shape_.options.expiry_attribute)
+        return done_(opened);
+      if (!std::exchange(restores_expiry_, true)) return RestoreExpiry(table->id);
+      if (left <= Duration(0)) return done_(opened);
+    }
+    if (left <= Duration(0)) {
+      return Fail(
+          MakeError(ErrorKind::kTableInUse, "the table is being created or deleted; try again"));
+    }
+    runtime_.router().WhenMapChanges(left, [self = shared_from_this()] { self->AwaitTable(); });
+  }
+
+  void RestoreExpiry(uint64_t table) {
+    auto request =
+        client::UpdateTableRequestOf(name_, {.expiry_attribute = shape_.options.expiry_attribute});
+    if (!request.ok()) return Fail(request.status());
+    request->set_id(table);
+    request->set_request_id(runtime_.NewId());
+    Call("UpdateTable", *request, &TableOpening::ExpiryRestored);
+  }
+
+  // Every call hides expired items by itself, so a failure only postpones their deletion.
+  void ExpiryRestored(const absl::Status& status) {
+    if (!status.ok()) {
+      LogWarning("Ringleader does not delete the expired items of ", name_,
+                 " until its expiry attribute is set to \"", shape_.options.expiry_attribute,
+                 "\": ", status.message());
+      deadline_ = Duration(0);
+    }
+    AwaitTable();
+  }
+
+  client::RequestClient& client_;
+  const std::shared_ptr<void> client_owner_;
+  Runtime& runtime_;
+  const std::string name_;
+  const TableShape& shape_;
+  const bool may_create_;
+  Callback<OpenedTable> done_;
+  Duration deadline_{0};  // for the map to follow the latest call
+  bool restores_expiry_ = false;
+};
+
 }  // namespace
+
+const TableShape& BucketShape(bool must_be_ordered) {
+  static const KeySchema& ordered_key = *new KeySchema{{kBucketPartition}, {{kBucketKey}}};
+  static const TableShape& ordered =
+      *new TableShape{"an ordered bucket", {ordered_key}, {.expiry_attribute = kBucketExpiry}};
+  static const TableShape& any =
+      *new TableShape{"a bucket", {KeySchema{{kBucketKey}}, ordered_key}, ordered.options};
+  return must_be_ordered ? ordered : any;
+}
+
+// A new table would start its tokens again, so the table is protected from deletion.
+const TableShape& LocksShape() {
+  static const TableShape& shape =
+      *new TableShape{"a table of locks", {KeySchema{{"name"}}}, {.deletion_protection = true}};
+  return shape;
+}
+
+void OpenTableAsync(client::RequestClient& client, Runtime& runtime, absl::string_view name,
+                    const TableShape& shape, bool may_create, Callback<OpenedTable> done) {
+  const model::TableSchema* const table = FindActiveTable(runtime, name);
+  if (table != nullptr &&
+      (!may_create || table->expiry_attribute == shape.options.expiry_attribute))
+    return done(OpenedAs(runtime, *table, shape));
+  std::make_shared<TableOpening>(client, runtime, name, shape, may_create, std::move(done))
+      ->Start();
+}
 
 absl::StatusOr<OpenedTable> OpenTable(Client& client, absl::string_view name,
                                       const TableShape& shape, bool may_create) {
   ASSIGN_OR_RETURN(Runtime* const runtime, Runtime::Of(client));
-  client::Connection& connection = runtime->connection();
-  const std::string failed = absl::StrCat("cannot open ", name, " as ", shape.purpose, ": ");
-  TableDescription found;
-  const auto is_active = [&](const client::ClusterMap& map) {
-    const client::MapTable* const table = map.FindTable(name);
-    if (table != nullptr) found = client::DescriptionOf(table->description);
-    return found.state == TableState::kActive;
-  };
-  if (!connection.AwaitMapWhere(Duration(0), is_active)) {
-    absl::Status status = client.DescribeTable(name).status();
-    if (may_create && KindOf(status) == ErrorKind::kTableNotFound)
-      status = client.CreateTableWithOptions(name, shape.keys.front(), shape.options).status();
-    // Another client may be creating the same table.
-    const ErrorKind kind = KindOf(status);
-    if (!status.ok() && kind != ErrorKind::kTableExists && kind != ErrorKind::kTableInUse)
-      return client::WithErrorMessage(status, absl::StrCat(failed, status.message()));
-    if (!connection.AwaitMapWhere(connection.router().options().timeout, is_active))
-      return MakeError(ErrorKind::kTableInUse,
-                       failed + "the table is being created or deleted; try again");
-  }
-  const std::string& expiry = shape.options.expiry_attribute;
-  if (std::ranges::find(shape.keys, found.key) == shape.keys.end()) {
-    return MakeError(ErrorKind::kValidation,
-                     absl::StrCat(failed, "the table must have ", KeyInWords(shape.keys.front()),
-                                  ", and its keys cannot change; choose another name"));
-  }
-  if (found.expiry_attribute.empty()) {
-    if (may_create && !expiry.empty()) RestoreExpiry(client, name, expiry);
-  } else if (found.expiry_attribute != expiry) {
-    return MakeError(
-        ErrorKind::kValidation,
-        absl::StrCat(failed, "the table has the expiry attribute \"", found.expiry_attribute,
-                     "\"; turn its expiry off, or choose another name"));
-  }
-  return OpenedTable{runtime, found.key.sort.has_value()};
+  return runtime->Wait(Future<absl::StatusOr<OpenedTable>>::Start([&](auto done) {
+    const bool is_posted = runtime->Post([&, done] {
+      OpenTableAsync(static_cast<client::RequestClient&>(client), *runtime, name, shape, may_create,
+                     done);
+    });
+    if (!is_posted) done(Runtime::ClosedError());
+  }));
 }
 
 }  // namespace ringleader::key_value

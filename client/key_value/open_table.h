@@ -15,6 +15,10 @@ struct TableShape {
   TableOptions options;
 };
 
+// These live as long as the process.
+const TableShape& BucketShape(bool must_be_ordered);
+const TableShape& LocksShape();
+
 struct OpenedTable {
   Runtime* runtime = nullptr;
   bool has_sort_key = false;
@@ -27,6 +31,9 @@ struct OpenedTable {
 // again. A caller that only reads must not do so, because the nodes then delete items.
 absl::StatusOr<OpenedTable> OpenTable(Client& client, absl::string_view name,
                                       const TableShape& shape, bool may_create);
+// Does the same on the executor. `done` may run before this returns.
+void OpenTableAsync(client::RequestClient& client, Runtime& runtime, absl::string_view name,
+                    const TableShape& shape, bool may_create, Callback<OpenedTable> done);
 
 }  // namespace ringleader::key_value
 

@@ -109,6 +109,7 @@ inline constexpr Feature kCallReceipts{12, "receipts, by which a call of an AWS 
 inline constexpr Feature kSnapshots{12, "exports that hold one moment"};
 inline constexpr Feature kTimedTokens{12, "fencing tokens that rise through a restore"};
 inline constexpr Feature kKeptVersion{12, "a recovery of the metadata that keeps the version"};
+inline constexpr Feature kKeyValue{12, "kept keys and the key-value service"};
 
 }  // namespace feature
 }  // namespace ringleader

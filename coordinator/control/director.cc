@@ -555,6 +555,7 @@ v1::MapUpdate Director::MapSince(uint64_t version, bool takes_splits) const {
   v1::MapUpdate update = store_.metadata().MapSince(version, takes_splits);
   for (std::string& address : Addresses()) update.add_coordinators(std::move(address));
   update.mutable_barred_nodes()->Add(published_barred_.begin(), published_barred_.end());
+  update.set_time_us(clock_.WallMicros());
   return update;
 }
 

@@ -137,6 +137,10 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
   }
   for (const auto& each : workers_)
     each->router_for_setup().ReportSilenceTo(SilenceSharer{workers_, *each, links_.get(), clock});
+  key_value_ = std::make_unique<KeyValueService>(
+      KeyValueParts{network, threads, clock, activity_->tables(), options.server.authorizer,
+                    options.cache.name},
+      paths_, random);
 }
 
 // The workers post to each other, so all stop before any is destroyed.
@@ -148,6 +152,7 @@ DataDoor::~DataDoor() {
 void DataDoor::ApplyMap(coordinator::v1::MapUpdate update, const std::function<void()>& on_misfit) {
   activity_->ApplyMap(update);
   relay_->ApplyMap(update);
+  key_value_->NoteTime(update.time_us());
   const auto shared = std::make_shared<const coordinator::v1::MapUpdate>(std::move(update));
   for (size_t number = workers_.size(); number-- > 0;)
     workers_[number]->ApplyMap(shared, on_misfit);
@@ -161,7 +166,7 @@ void DataDoor::Leave(Task done) {
     Task done;
   };
   const auto leaving = std::make_shared<Leaving>();
-  leaving->workers = workers_.size();
+  leaving->workers = 2 * workers_.size();  // each has two caches
   leaving->done = std::move(done);
   const auto has_left = [leaving] {
     if (--leaving->workers == 0) leaving->done();
@@ -171,6 +176,7 @@ void DataDoor::Leave(Task done) {
       cached == nullptr ? has_left() : cached->Leave(has_left);
     });
   }
+  key_value_->Leave(has_left);
 }
 
 void DataDoor::Describe(coordinator::v1::ProcessState& state) const {
@@ -246,6 +252,7 @@ CacheStatistics DataDoor::cache_statistics() const {
 void DataDoor::Collect(absl::string_view program, MetricSink& sink) const {
   metrics().Collect(sink);
   activity_->Collect(sink);
+  key_value_->Collect(sink);
   const CacheStatistics cache = cache_statistics();
   const auto name = [program](absl::string_view end) {
     return absl::StrCat("ringleader_", program, "_cache_", end);

@@ -1,5 +1,6 @@
-// DataDoor executes the data requests of every protocol, and serves ringleader.data.v1.Data. Its
-// workers route the requests to the nodes; a caller gets an outcome or UNAVAILABLE, never a route.
+// DataDoor executes the data requests of every protocol, and serves ringleader.data.v1.Data and
+// the key-value service. Its workers route the requests to the nodes; a caller gets an outcome or
+// UNAVAILABLE, never a route.
 //
 // The door keeps nothing of a request beyond its answer. A write carries its originator's session
 // and sequence, so the same write through another gateway has the outcome of the first. A write
@@ -19,12 +20,14 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/random.h"
 #include "common/net/network.h"
 #include "gateway/data/door_links.h"
 #include "gateway/grpc/node_relay.h"
+#include "gateway/key_value/key_value_service.h"
 #include "gateway/workers/worker.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "serving/activity/activity.h"
@@ -58,6 +61,7 @@ class DataDoor : public Service {
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override {
     if (incoming.method == client::kCacheRelayMethod) return relay_->Accept(incoming);
+    if (absl::StartsWith(incoming.method, kKeyValuePrefix)) return key_value_->Accept(incoming);
     return server_.Accept(incoming);
   }
 
@@ -72,8 +76,11 @@ class DataDoor : public Service {
   void ApplyMap(coordinator::v1::MapUpdate update, const std::function<void()>& on_misfit);
 
   // Refuses further gRPC requests with UNAVAILABLE, so that their clients go elsewhere.
-  void RefuseGrpc() { refuses_grpc_ = true; }
-  bool is_grpc_idle() const { return server_.is_idle(); }
+  void RefuseGrpc() {
+    refuses_grpc_ = true;
+    key_value_->Refuse();
+  }
+  bool is_grpc_idle() const { return server_.is_idle() && key_value_->is_idle(); }
   // Releases all leases and takes no more. Nodes serve the reads from now on. `done` runs on a
   // worker's executor.
   void Leave(Task done);
@@ -119,6 +126,7 @@ class DataDoor : public Service {
   std::vector<std::unique_ptr<gateway::DataPath>> paths_;
   std::unique_ptr<gateway::NodeRelay> relay_;
   std::unique_ptr<DoorLinks> links_;
+  std::unique_ptr<KeyValueService> key_value_;
   serving::DataServer server_;
   std::atomic<size_t> frames_{0};
   std::atomic<bool> refuses_grpc_{false};

@@ -222,4 +222,8 @@ absl::Status AppendPlainJson(const Item& item, std::string* out) {
   return AppendPlainMap(item, out);
 }
 
+absl::Status AppendPlainJson(const AttributeValue& value, std::string* out) {
+  return AppendPlainValue(value, out);
+}
+
 }  // namespace ringleader::model

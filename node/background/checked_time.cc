@@ -32,6 +32,11 @@ void CheckedTime::Take(int64_t wall_us, uint64_t after_report) {
   wall_us_ = wall_us;
 }
 
+bool CheckedTime::WasTakenWithin(Duration age_max) const {
+  MutexLock lock(mutex_);
+  return taken_.has_value() && HolderElapsed(*taken_, clock_.Now()) <= age_max;
+}
+
 std::optional<int64_t> CheckedTime::EarliestSeconds() const {
   const std::optional<int64_t> micros = EarliestMicros();
   return micros.has_value() ? std::optional(*micros / 1'000'000) : std::nullopt;

@@ -28,6 +28,7 @@ class CheckedTime {
   // Returns nothing if the metadata leader has not sent its time recently.
   std::optional<int64_t> EarliestMicros() const;
   std::optional<int64_t> EarliestSeconds() const;
+  bool WasTakenWithin(Duration age_max) const;
   // Returns the node's own time, unless that is certainly ahead of the leader's. A late message
   // never makes it early, so it can date changes and start deadlines.
   int64_t LatestMicros() const;

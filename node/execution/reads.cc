@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -273,6 +274,50 @@ absl::StatusOr<data::v1::Response> ReadPage(const PageRequest& page, const Table
   return response;
 }
 
+// No cache keeps the response to a request with `wants_time`.
+bool AsksForChanges(const data::v1::Request& request, const PageRequest& page) {
+  return request.wants_time() && request.query().has_since() && !page.keys.empty() &&
+         request.query().exclusive_start_key().empty() && !page.index.has_value() &&
+         !page.filter.has_value() && !page.projection.has_value() && page.limit == 0 &&
+         !page.count_only;
+}
+
+// A full page ends between two log entries, so that its position covers whole entries.
+absl::StatusOr<data::v1::Response> ReadChangedItems(const data::v1::ChangePosition& since,
+                                                    const PageRequest& page, const TableInfo& table,
+                                                    Store& store, RecentKeys& recent) {
+  const data::v1::ChangePosition position =
+      recent.Follow(page.keys.start, store.state().applied.last.index);
+  const std::optional<RecentKeys::Writes> writes = recent.After(page.keys.start, since);
+  data::v1::Response response;
+  if (!writes.has_value()) {
+    ASSIGN_OR_RETURN(response, ReadPage(page, table, /*fill_cache=*/true, store));
+  }
+  data::v1::Page& out = *response.mutable_page();
+  *out.mutable_position() = position;
+  if (!writes.has_value()) return response;
+  out.set_only_changes(true);
+  std::set<absl::string_view> seen;
+  uint64_t last_index = since.index();
+  for (const auto& [index, key] : *writes) {
+    if (index != last_index && PageBytes(out) >= kPageBytesMax) {
+      out.set_more_changes(true);
+      out.mutable_position()->set_index(last_index);
+      break;
+    }
+    last_index = index;
+    if (!page.keys.Contains(key) || !seen.insert(key).second) continue;
+    const absl::StatusOr<std::string> value = store.Get(key);
+    if (absl::IsNotFound(value.status())) {
+      ASSIGN_OR_RETURN(*out.add_deleted_keys(), KeyItem(key, table));
+      out.set_scanned_bytes(out.scanned_bytes() + key.size());
+    } else {
+      RETURN_IF_ERROR(value.ok() ? AddItem(*value, page, store, &out) : value.status());
+    }
+  }
+  return response;
+}
+
 absl::StatusOr<data::v1::Response> ReadItem(const data::v1::Get& get, const TableInfo& table,
                                             const model::TokenRange& range, Store& store,
                                             bool wants_time) {
@@ -362,6 +407,7 @@ Footprint FootprintOfPage(const data::v1::Request& request,
                           const model::TokenRange& range) {
   PageRequest page;
   if (!PreparePage(request, *table, range, &page).ok()) return {};
+  if (AsksForChanges(request, page) && request.query().since().series() != 0) return {};
   Footprint footprint{.page = std::move(page.keys),
                       .backward = page.backward,
                       .fills_cache = request.has_query(),
@@ -384,11 +430,14 @@ absl::StatusOr<std::string> CollectionOfQuery(const data::v1::Query& query, cons
 }
 
 absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const TableInfo& table,
-                                        const model::TokenRange& range, Store& store) {
+                                        const model::TokenRange& range, Store& store,
+                                        RecentKeys* recent) {
   if (request.has_get()) return ReadItem(request.get(), table, range, store, request.wants_time());
   PageRequest page;
   const absl::Status prepared = PreparePage(request, table, range, &page);
   if (!prepared.ok()) return StatusResponse(prepared);
+  if (recent != nullptr && AsksForChanges(request, page))
+    return ReadChangedItems(request.query().since(), page, table, store, *recent);
   // A scan would only push out what is read again.
   return ReadPage(page, table, request.has_query(), store);
 }

@@ -8,6 +8,7 @@
 
 #include "model/codec/key_codec.h"
 #include "model/token.h"
+#include "node/execution/recent_keys.h"
 #include "node/execution/table_info.h"
 #include "node/storage/store.h"
 #include "ringleader/data/v1/data.pb.h"
@@ -26,9 +27,11 @@ inline uint64_t PageBytes(const data::v1::Page& page) {
 }
 
 // `request` holds a get, a query or a scan. Errors of the request are in the answer; a status that
-// is not OK is the store's, and the replica has to be rebuilt.
+// is not OK is the store's, and the replica has to be rebuilt. Without `recent`, it ignores
+// Query.since.
 absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const TableInfo& table,
-                                        const model::TokenRange& range, Store& store);
+                                        const model::TokenRange& range, Store& store,
+                                        RecentKeys* recent = nullptr);
 
 // Returns a range that holds the keys of all items that the read can return or fetch. It is empty
 // for an invalid request and for a global index, whose entries follow the items asynchronously.

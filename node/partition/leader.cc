@@ -42,10 +42,8 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
       sender_(
           context, pipeline_, [this] { return MakePoster(); }, [this] { AdvanceIndexes(); }),
       backfill_(context, pipeline_, sender_),
-      walker_(context, term,
-              [this](PendingRequest pending) {
-                Accept({.pending = std::move(pending), .is_expiry = true});
-              }),
+      walker_(context, term, std::bind_front(&PartitionLeader::AcceptExpiry, this)),
+      reaper_(context, replica_, std::bind_front(&PartitionLeader::AcceptExpiry, this)),
       trimmer_(context, pipeline_),
       sweeper_(context, pipeline_),
       sealer_(context, pipeline_, leases_, sender_, [this] { return home_.IsCommitting(); }),
@@ -139,6 +137,10 @@ void PartitionLeader::Accept(WaitingRequest waiting) {
     return RefuseRequest(waiting.pending, context_.requests.NoWrites());
   if (pipeline_.MustDefer()) return blocked_.Defer(std::move(waiting));
   ExecuteWrite(std::move(waiting));
+}
+
+void PartitionLeader::AcceptExpiry(PendingRequest pending) {
+  Accept({.pending = std::move(pending), .is_expiry = true});
 }
 
 void PartitionLeader::FollowWrites(const Turn& /*turn*/) {
@@ -305,7 +307,7 @@ void PartitionLeader::Maintain(const Turn& turn) {
   leases_.ForgetGrants(context_.Now());
   AdvanceLeases(turn);
   for (BackgroundTask* task :
-       std::array<BackgroundTask*, 4>{&sender_, &walker_, &trimmer_, &sweeper_})
+       std::array<BackgroundTask*, 5>{&sender_, &walker_, &reaper_, &trimmer_, &sweeper_})
     task->Run();
   participant_.Maintain();
   home_.Maintain();

@@ -22,6 +22,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "node/partition/background/index_backfill.h"
+#include "node/partition/background/kept_key_reaper.h"
 #include "node/partition/background/record_trimmer.h"
 #include "node/partition/background/sealer.h"
 #include "node/partition/background/table_walker.h"
@@ -105,6 +106,7 @@ class PartitionLeader {
   absl::StatusOr<Evaluation> EvaluateItemWrite(const WaitingRequest& waiting,
                                                const TableInfo& table, uint64_t* seen_batch);
   void Accept(WaitingRequest waiting);
+  void AcceptExpiry(PendingRequest pending);
   void ExecuteDelivery(WaitingRequest waiting);
   void ExecuteStep(WaitingRequest waiting);
   bool WaitForLock(WaitingRequest& waiting, Evaluation& evaluation, uint64_t* seen_batch);
@@ -136,6 +138,7 @@ class PartitionLeader {
   IndexSender sender_;
   IndexBackfill backfill_;
   TableWalker walker_;
+  KeptKeyReaper reaper_;
   RecordTrimmer trimmer_;
   TombstoneSweeper sweeper_;
   Sealer sealer_;

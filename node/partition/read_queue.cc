@@ -262,7 +262,9 @@ absl::StatusOr<data::v1::Response> ReadQueue::Serve(data::v1::Request& request) 
   if (request.scan().has_stamped())
     return ScanStamped(request.scan(), *table, *state.stored().range, state.store());
   CapacityLimits* const capacity = context_.CapacityOf(request);
-  if (capacity == nullptr) return Read(request, *table, *state.stored().range, state.store());
+  RecentKeys* const recent = &context_.state.recent_keys();
+  if (capacity == nullptr)
+    return Read(request, *table, *state.stored().range, state.store(), recent);
   const auto index =
       model::IndexCodec::Find(table->schema, request.has_query() ? request.query().index_name()
                                                                  : request.scan().index_name());
@@ -270,7 +272,7 @@ absl::StatusOr<data::v1::Response> ReadQueue::Serve(data::v1::Request& request) 
       index.has_value() && index->is_global() ? index->schema().id : table->record.id;
   if (auto refusal = capacity->CheckRead(id, &table->schema)) return *std::move(refusal);
   ASSIGN_OR_RETURN(data::v1::Response response,
-                   Read(request, *table, *state.stored().range, state.store()));
+                   Read(request, *table, *state.stored().range, state.store(), recent));
   capacity->ChargeRead(id, response.item().size() + PageBytes(response.page()),
                        IsEventual(request) ? 0.5 : 1);
   return response;

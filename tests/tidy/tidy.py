@@ -42,7 +42,7 @@ SUB_FOLDERS = {
     "access": ["policy", "identity", "audit", ".", "oidc", "iam"],
     "jobs": ["formats", "snapshot", "runner", "triggers", "regions", "steps", "backup", "transfer", "calls", "."],
     "client": ["include", "protocol", "routing", "cache", "board", ".", "table", "key_value"],
-    "gateway": ["workers", "grpc", "data", "dynamodb", "redis", "console", "."],
+    "gateway": ["workers", "grpc", "key_value", "data", "dynamodb", "redis", "console", "."],
     "gateway/dynamodb": ["operations", "lambda"],
     "gateway/redis": ["io", "storage", "scripts", "execution", "messaging", "background", "server", "."],
     "ctl": ["frame", "cluster", "access", "jobs", "transfer", "apply", "copy", "tables", "key_value", "redis", "."],

@@ -6,7 +6,7 @@
 //
 // A bucket is a table with the attributes `key`, `value` and `expires`. Each call has the
 // guarantees, the cache and the errors of a table. A key is UTF-8 of 1 to 2,048 bytes, or to 1,024
-// in an ordered bucket. A value counts as missing once this machine's time of day has passed its
+// in an ordered bucket. A value counts as missing once the cluster's time has passed its
 // expiry. A `ttl` is a value's lifetime, and 0 makes it unlimited.
 //
 // A handle is a copyable value, and is thread-safe. The client must outlive it. Each Async form
@@ -16,7 +16,9 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -25,6 +27,9 @@
 #include "ringleader/table.h"
 
 namespace ringleader {
+namespace key_value {
+class KeyKeeper;
+}  // namespace key_value
 
 struct BucketOptions {
   // Keeps the keys sorted in one partition, so that a prefix is cheap to read and can be watched.
@@ -58,6 +63,37 @@ struct BucketPutOptions {
   std::chrono::milliseconds ttl{0};
   bool if_absent = false;
   std::optional<ReadVersion> if_version = std::nullopt;
+};
+
+struct KeepOptions {
+  // The key goes when the cluster has served for this long without a renewal. From 3 seconds to an
+  // hour.
+  std::chrono::milliseconds term{10000};
+  // Runs once if the renewals have ended, under the rules for the callback of a watch. The causes
+  // are another client's put of the key, and permanent errors. It does not start after a release.
+  std::function<void(const absl::Status& cause)> on_lost = {};
+};
+
+// KeptKey renews a key in the background. It is thread-safe, and may outlive its client, which
+// deletes the key. A handle that has been moved from can only be destroyed or assigned to.
+class [[nodiscard]] KeptKey {
+ public:
+  KeptKey(KeptKey&&) = default;
+  KeptKey& operator=(KeptKey&& other) noexcept;
+  // Deletes the key. It waits for up to two seconds, except on the client's own thread.
+  ~KeptKey();
+
+  // Ends the renewals, and deletes the key. Errors: kConditionFailed, the key was lost or released
+  // before. After any other error, the key goes when its term ends.
+  absl::Status Release();
+  Future<absl::Status> ReleaseAsync();
+
+ private:
+  friend class key_value::KeyKeeper;
+
+  explicit KeptKey(std::shared_ptr<key_value::KeyKeeper> keeper) : keeper_(std::move(keeper)) {}
+
+  std::shared_ptr<key_value::KeyKeeper> keeper_;
 };
 
 class BucketTransaction;
@@ -103,6 +139,13 @@ class BucketHandle {
   absl::Status Touch(absl::string_view key, std::chrono::milliseconds ttl) const;
   Future<absl::Status> TouchAsync(absl::string_view key, std::chrono::milliseconds ttl) const;
 
+  // Puts a value that lives while this client renews it, also through an outage of the cluster. A
+  // renewal changes the key's version, and puts the key again if it is missing.
+  absl::StatusOr<KeptKey> Keep(absl::string_view key, absl::string_view value,
+                               KeepOptions options = {}) const;
+  Future<absl::StatusOr<KeptKey>> KeepAsync(absl::string_view key, absl::string_view value,
+                                            KeepOptions options = {}) const;
+
   // Returns an empty change of several keys.
   BucketTransaction NewTransaction() const;
 
@@ -134,12 +177,13 @@ class BucketHandle {
   WatchHandle Watch(absl::string_view key,
                     WatchCallback<std::optional<BucketEntry>> callback) const;
   // Follows a prefix of an ordered bucket. Each delivery is a snapshot. A write that changes no
-  // value, such as Touch, causes none.
+  // value, such as Touch, causes none. A change costs time for its keys, and not for the others.
   WatchHandle WatchPrefix(absl::string_view prefix, WatchCallback<BucketEntries> callback) const;
 
  private:
   friend class BucketTransaction;
   friend class Client;
+  friend struct key_value::Handles;
 
   BucketHandle(TableHandle table, key_value::Runtime& runtime, bool is_ordered)
       : table_(std::move(table)), runtime_(&runtime), is_ordered_(is_ordered) {}

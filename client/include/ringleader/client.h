@@ -380,6 +380,7 @@ class LockTable;
 class TableHandle;
 class TransactionBuilder;
 namespace key_value {
+struct Handles;
 class Runtime;
 }  // namespace key_value
 

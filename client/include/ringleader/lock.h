@@ -86,7 +86,7 @@ struct LockHolder {
   friend bool operator==(const LockHolder&, const LockHolder&) = default;
 };
 
-// A client that holds a lock or waits for it. The times are milliseconds since 1970, by its clock.
+// A client that holds a lock or waits for it. The times are milliseconds since 1970.
 // One that has died stays until a waiter replaces it, and shows by its `renewed_ms`.
 struct LockClient {
   std::string name;      // as CacheOptions::name; empty before release 0.11
@@ -141,9 +141,10 @@ class LockTable {
   Future<absl::Status> BreakAsync(absl::string_view name,
                                   const LockBreakOptions& options = {}) const;
 
-  // Deletes the items of free locks that were last renewed at least `unused_for` ago, and returns
-  // their number. Tokens keep rising, except that a client before release 0.12 starts a deleted
-  // lock lower again. Errors: kUnknownOutcome, some items may have been deleted.
+  // Deletes the items of locks that were last renewed at least `unused_for` ago, and returns their
+  // number. If a lock is broken or its holder seems dead, the call first waits for its term. Tokens
+  // keep rising, except that a client before release 0.12 starts a deleted lock lower again.
+  // Errors: kUnknownOutcome, some items may have been deleted.
   absl::StatusOr<uint64_t> Prune(std::chrono::milliseconds unused_for) const;
   Future<absl::StatusOr<uint64_t>> PruneAsync(std::chrono::milliseconds unused_for) const;
 

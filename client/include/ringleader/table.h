@@ -132,6 +132,8 @@ class TableHandle {
   }
 
  private:
+  friend struct key_value::Handles;
+
   template <typename T>
   static Found<T> Decode(absl::StatusOr<ReadResult> read) {
     if (!read.ok()) return read.status();

@@ -54,6 +54,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kGateway, kNone, "/grpc.health.v1.Health/"},
 
     {kClient, kNone, "/ringleader.data.v1.Data/"},
+    {kClient, kNone, "/ringleader.kv.v1.KeyValue/"},
     {kClient, kNone, "/ringleader.cache.v1.Cache/Session"},
     {kClient, kNone, "/ringleader.cache.v1.Cache/Relay"},
     {kClient, kNone, "/ringleader.cache.v1.Cache/Status"},

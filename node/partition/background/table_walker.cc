@@ -272,6 +272,8 @@ absl::Status TableWalker::Step(Walk& walk, uint64_t bytes_max, uint64_t* bytes) 
         RETURN_IF_ERROR(CheckGlobalExpiry(walk, ViewOf(iterator->key()), item));
       } else if (expires) {
         CheckExpiry(walk, item);
+        if (KeptItems::CountsIn(*walk.table))
+          context_.state.kept_items().NoteStored(ViewOf(iterator->key()), item);
       }
     }
     RETURN_IF_ERROR(store.CheckIterator(*iterator));

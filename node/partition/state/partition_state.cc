@@ -190,11 +190,15 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
       if (absl::StartsWith(effect.key, {&kReceiptSpace, 1}))
         trimmable_bytes_ += kBudgetedItemBytesMin;
       expiring_writes_.Note(effect.key, effect.item, tables());
+      kept_items_.NotePut(effect.key, effect.item, tables());
+      recent_keys_.Note(effect.key, entry.index);
       tables_.NoteWrite(effect.key, entry.index);
       return transactions_.ApplyPut(effect.key, {entry.index, time_us, effect.item});
     case EffectTag::kDelete:
       if (store_->reclaimer() != nullptr) store_->reclaimer()->Deleting(effect.key);
       batch.Delete(SliceOf(effect.key));
+      kept_items_.Forget(effect.key);
+      recent_keys_.Note(effect.key, entry.index);
       tables_.NoteWrite(effect.key, entry.index);
       ForgetEndedStream(effect.key);
       transactions_.ApplyDelete(effect.key, entry.index);

@@ -18,10 +18,12 @@
 
 #include "absl/types/span.h"
 #include "model/codec/key_codec.h"
+#include "node/execution/recent_keys.h"
 #include "node/execution/table_info.h"
 #include "node/index/delivery.h"
 #include "node/lease/eras.h"
 #include "node/partition/state/expiring_writes.h"
+#include "node/partition/state/kept_items.h"
 #include "node/partition/state/partition_place.h"
 #include "node/partition/state/purger.h"
 #include "node/partition/state/redis_key_counts.h"
@@ -67,6 +69,8 @@ class PartitionState {
   RedisKeyCounts& redis_key_counts() { return redis_key_counts_; }
   const RedisKeyCounts& redis_key_counts() const { return redis_key_counts_; }
   ExpiringWrites& expiring_writes() { return expiring_writes_; }
+  KeptItems& kept_items() { return kept_items_; }
+  RecentKeys& recent_keys() { return recent_keys_; }
   // Returns the key ranges that each replica deletes at its own pace, ordered by their starts.
   std::vector<model::KeyRange> UnreachableRanges() const;
   // Returns the ranges that may hold data of the other child of a split.
@@ -139,6 +143,8 @@ class PartitionState {
   CallReceipts receipts_;
   RedisKeyCounts redis_key_counts_{*store_};
   ExpiringWrites expiring_writes_;
+  KeptItems kept_items_{place_.store.clock};
+  RecentKeys recent_keys_{place_.store.clock};
   WriteObserver write_observer_;
   StoredTables tables_{place_.registry, group_, [this](uint64_t id) { Retired(id); }};
   uint64_t last_index_change_ = 0;

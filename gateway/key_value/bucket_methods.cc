@@ -1,0 +1,229 @@
+// The unary methods on buckets.
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/key_value/bucket_items.h"
+#include "client/key_value/bucket_prefixes.h"
+#include "client/key_value/key_keeper.h"
+#include "gateway/key_value/methods.h"
+
+namespace ringleader::gateway {
+namespace {
+
+using std::chrono::milliseconds;
+
+// Runs `method` with the request's bucket, and keeps the request until then.
+template <typename Request, typename Method>
+void InBucketOf(const CallPointer& call, Request request, Method method) {
+  const std::string name = request.bucket();
+  call->OpenBucket(name, [given = std::move(request), method](const BucketHandle& bucket) mutable {
+    method(bucket, given);
+  });
+}
+
+absl::Status CheckBatchSize(int keys) {
+  if (keys <= static_cast<int>(key_value::kTransactionKeysMax)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("the call has ", keys, " keys; the limit is ", key_value::kTransactionKeysMax));
+}
+
+void SetValue(std::optional<BucketEntry> entry, kv::v1::Value& value) {
+  if (!entry.has_value()) return;
+  value.set_found(true);
+  value.set_value(std::move(entry->value));
+  value.set_version(entry->version.number());
+}
+
+absl::StatusOr<BucketTransaction> TransactionOf(ServedCall& call, const BucketHandle& bucket,
+                                                const kv::v1::CommitRequest& request) {
+  BucketTransaction transaction = bucket.NewTransaction();
+  for (const kv::v1::Condition& condition : request.conditions()) {
+    if (condition.test_case() == kv::v1::Condition::TEST_NOT_SET)
+      return absl::InvalidArgumentError("a condition needs `version` or `exists`");
+    condition.exists()
+        ? transaction.IfPresent(condition.key())
+        : transaction.IfVersion(condition.key(), ReadVersion::FromNumber(condition.version()));
+  }
+  for (const kv::v1::Write& write : request.writes()) {
+    write.remove() ? transaction.Delete(write.key())
+                   : transaction.Put(write.key(), write.value(), milliseconds(write.ttl_ms()));
+  }
+  for (const kv::v1::Holding& lock : request.locks()) {
+    ASSIGN_OR_RETURN(const key_value::LockHolding holding, HoldingOf(call, lock));
+    transaction.Add(holding.Check());
+  }
+  return transaction;
+}
+
+// A definite error says that nothing was written, so every write must have it.
+absl::Status OutcomeOfBatch(const std::vector<absl::Status>& results) {
+  const auto failed = std::ranges::find_if_not(results, &absl::Status::ok);
+  if (failed == results.end()) return absl::OkStatus();
+  const auto is_alike = [&](const absl::Status& each) { return KindOf(each) == KindOf(*failed); };
+  if (std::ranges::all_of(results, is_alike)) return *failed;
+  return absl::UnknownError(absl::StrCat("only some writes were applied: ", failed->message()));
+}
+
+// Nothing is sent unless all writes are valid.
+void WriteBatch(const CallPointer& call, const BucketHandle& bucket,
+                const kv::v1::BatchWriteRequest& request) {
+  std::map<absl::string_view, const kv::v1::Write*> last;
+  absl::Status valid;
+  for (const kv::v1::Write& write : request.writes()) {
+    valid.Update(key_value::CheckBucketKey(bucket, write.key()));
+    valid.Update(key_value::CheckBucketValue(write.value(), milliseconds(write.ttl_ms())));
+    last[write.key()] = &write;
+  }
+  if (!valid.ok()) return call->Finish(key_value::InBucket(bucket, valid));
+  std::vector<Future<absl::Status>> writes;
+  writes.reserve(last.size());
+  for (const auto& [key, write] : last) {
+    writes.push_back(write->remove() ? bucket.DeleteAsync(key)
+                                     : bucket.PutAsync(key, write->value(),
+                                                       {.ttl = milliseconds(write->ttl_ms())}));
+  }
+  WhenAll(std::move(writes)).Then(&OutcomeOfBatch).OnReady(call->Finisher());
+}
+
+}  // namespace
+
+void Serve(const CallPointer& call, kv::v1::OpenBucketRequest request) {
+  call->OpenTable(request.bucket(), key_value::BucketShape(request.ordered()),
+                  !request.must_exist(), [call](const TableHandle&, bool is_ordered) {
+                    kv::v1::OpenBucketResponse response;
+                    response.set_ordered(is_ordered);
+                    call->Reply(response);
+                  });
+}
+
+void Serve(const CallPointer& call, kv::v1::GetRequest request) {
+  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& get) {
+    bucket.GetAsync(get.key()).OnReady([call](BucketHandle::Found found) {
+      if (!found.ok()) return call->Finish(found.status());
+      kv::v1::Value value;
+      SetValue(*std::move(found), value);
+      call->Reply(value);
+    });
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::BatchGetRequest request) {
+  if (const absl::Status valid = CheckBatchSize(request.keys_size()); !valid.ok())
+    return call->Finish(valid);
+  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& get) {
+    bucket.BatchGetAsync({get.keys().begin(), get.keys().end()})
+        .OnReady([call](std::vector<BucketHandle::Found> all) {
+          kv::v1::BatchGetResponse response;
+          for (BucketHandle::Found& found : all) {
+            if (!found.ok()) return call->Finish(found.status());
+            SetValue(*std::move(found), *response.add_values());
+          }
+          call->Reply(response);
+        });
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::ListRequest request) {
+  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& list) {
+    key_value::ReadPrefixPage(bucket, list.prefix(), list.keys_only(), list.page_token(),
+                              [call](absl::StatusOr<key_value::PrefixPage> page) {
+                                if (!page.ok()) return call->Finish(page.status());
+                                kv::v1::ListResponse response;
+                                for (auto& [key, value] : page->entries) {
+                                  kv::v1::Entry& entry = *response.add_entries();
+                                  entry.set_key(std::move(key));
+                                  entry.set_value(std::move(value));
+                                }
+                                response.set_next_page_token(page->last_key);
+                                call->Reply(response);
+                              });
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::PutRequest request) {
+  call->NameCall(request);
+  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& put) {
+    BucketPutOptions options{.ttl = milliseconds(put.ttl_ms()), .if_absent = put.if_absent()};
+    if (put.has_if_version()) options.if_version = ReadVersion::FromNumber(put.if_version());
+    bucket.PutAsync(put.key(), put.value(), options).OnReady(call->Finisher());
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::DeleteRequest request) {
+  call->NameCall(request);
+  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& remove) {
+    if (remove.has_if_owner())
+      return key_value::DeleteKeptKey(bucket, remove.key(), remove.if_owner(), {},
+                                      call->Finisher());
+    std::optional<ReadVersion> version;
+    if (remove.has_if_version()) version = ReadVersion::FromNumber(remove.if_version());
+    bucket.DeleteAsync(remove.key(), version).OnReady(call->Finisher());
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::IncrementRequest request) {
+  call->NameCall(request);
+  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& add) {
+    bucket.IncrementAsync(add.key(), add.has_by() ? add.by() : 1, milliseconds(add.ttl_ms()))
+        .OnReady([call](const absl::StatusOr<int64_t>& sum) {
+          if (!sum.ok()) return call->Finish(sum.status());
+          kv::v1::IncrementResponse response;
+          response.set_value(*sum);
+          call->Reply(response);
+        });
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::TouchRequest request) {
+  call->NameCall(request);
+  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& touch) {
+    bucket.TouchAsync(touch.key(), milliseconds(touch.ttl_ms())).OnReady(call->Finisher());
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::CommitRequest request) {
+  const int keys =
+      std::max({request.conditions_size(), request.writes_size(), request.locks_size()});
+  if (const absl::Status valid = CheckBatchSize(keys); !valid.ok()) return call->Finish(valid);
+  call->NameCall(request);
+  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& commit) {
+    const absl::StatusOr<BucketTransaction> transaction = TransactionOf(*call, bucket, commit);
+    if (!transaction.ok()) return call->Finish(transaction.status());
+    transaction->CommitAsync().OnReady(call->Finisher());
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::BatchWriteRequest request) {
+  if (const absl::Status valid = CheckBatchSize(request.writes_size()); !valid.ok())
+    return call->Finish(valid);
+  call->NameCall(request, /*is_batch=*/true);
+  InBucketOf(call, std::move(request), std::bind_front(&WriteBatch, call));
+}
+
+void Serve(const CallPointer& call, kv::v1::DeletePrefixRequest request) {
+  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& remove) {
+    bucket.DeletePrefixAsync(remove.prefix()).OnReady([call](const absl::StatusOr<uint64_t>& keys) {
+      if (!keys.ok()) return call->Finish(keys.status());
+      kv::v1::DeletePrefixResponse response;
+      response.set_deleted(*keys);
+      call->Reply(response);
+    });
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::KeepRequest request) {
+  if (request.owner() == 0)
+    return call->Finish(absl::InvalidArgumentError("`owner` must be a random number other than 0"));
+  call->NameCall(request);
+  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& keep) {
+    const milliseconds term =
+        keep.term_ms() == 0 ? KeepOptions().term : milliseconds(keep.term_ms());
+    key_value::PutKeptKey(bucket, {keep.key(), keep.value(), keep.owner(), term}, keep.is_renewal(),
+                          call->Finisher());
+  });
+}
+
+}  // namespace ringleader::gateway

@@ -1,0 +1,45 @@
+// KeyValueShard is one worker's part of the key-value service: the library's Runtime on that
+// worker's executor, and the requests that are under way. It answers those when it is destroyed,
+// because the library's coroutines end only by an answer.
+//
+// Threads: the worker's executor. Any thread may call Post and `runtime`.
+#ifndef RINGLEADER_GATEWAY_KEY_VALUE_KEY_VALUE_SHARD_H_
+#define RINGLEADER_GATEWAY_KEY_VALUE_KEY_VALUE_SHARD_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "client/key_value_runtime.h"
+#include "gateway/key_value/key_value_service.h"
+
+namespace ringleader::gateway {
+
+class KeyValueShard {
+ public:
+  KeyValueShard(const KeyValueParts& parts, DataPath& path, uint64_t prefix_bytes_max,
+                uint64_t seed);
+  ~KeyValueShard();
+  KeyValueShard(const KeyValueShard&) = delete;
+  KeyValueShard& operator=(const KeyValueShard&) = delete;
+
+  // The response to a get has its table's incarnation. `done` may run before this returns.
+  void Execute(data::v1::Request request, client::ResponseCallback done);
+  void Post(Task task) { path_.executor().Post(std::move(task)); }
+
+  DataPath& path() const { return path_; }
+  key_value::Runtime& runtime() const { return *runtime_; }
+
+ private:
+  const KeyValueParts& parts_;
+  DataPath& path_;
+  const std::shared_ptr<key_value::Runtime> runtime_;
+  std::map<uint64_t, client::ResponseCallback> unanswered_;
+  uint64_t requests_ = 0;
+  bool is_closed_ = false;
+};
+
+}  // namespace ringleader::gateway
+
+#endif  // RINGLEADER_GATEWAY_KEY_VALUE_KEY_VALUE_SHARD_H_

@@ -1,0 +1,126 @@
+// The methods that take, renew and free a lock.
+#include <stop_token>
+#include <utility>
+
+#include "client/client_request.h"
+#include "client/key_value/bucket_items.h"
+#include "client/key_value/lock_claim.h"
+#include "client/table/error_hints.h"
+#include "gateway/key_value/methods.h"
+
+namespace ringleader::gateway {
+namespace {
+
+using key_value::LockHolding;
+using key_value::LockQueue;
+
+std::chrono::milliseconds TermOfLock(int64_t term_ms) {
+  return term_ms == 0 ? LockOptions().term : std::chrono::milliseconds(term_ms);
+}
+
+Callback<WriteResult> FinishHoldersWrite(const CallPointer& call, const LockHolding& holding) {
+  return [call, table = holding.table.name(), name = holding.name](const auto& written) {
+    absl::Status status = written.status();
+    // The holder must learn that it has lost the lock, also if the table is gone.
+    if (KindOf(status) == ErrorKind::kConditionFailed ||
+        KindOf(status) == ErrorKind::kTableNotFound)
+      status = MakeError(ErrorKind::kConditionFailed, "it was released, broken or taken over");
+    call->Finish(key_value::InLock(table, name, status));
+  };
+}
+
+// Returns a callback that tells the client of its place at once, and of the reason each second.
+auto ReportWaiting(const CallPointer& call, data::v1::Request read) {
+  return [call, lock = std::move(read), told = std::optional<uint64_t>()](
+             const absl::Status& reason, const LockQueue::Waiter& waiter) mutable {
+    if (!call->MayContinue(lock, /*reveals=*/false) || !call->MaySend()) return;
+    if (std::exchange(told, waiter.ticket) == waiter.ticket && !call->IsHeartbeatDue()) return;
+    kv::v1::LockResponse response;
+    if (waiter.ticket.has_value()) {
+      response.mutable_place()->set_waiter(waiter.id);
+      response.mutable_place()->set_ticket(*waiter.ticket);
+    }
+    response.set_waiting(std::string(reason.message()));
+    call->Send(response);
+  };
+}
+
+// An offer that the client cannot get is freed, so that the next waiter need not wait for it.
+void SendOffer(const CallPointer& call, LockHolding holding,
+               const absl::StatusOr<key_value::LockOffer>& offer) {
+  if (!offer.ok()) return call->Finish(offer.status());
+  kv::v1::LockResponse response;
+  response.set_token(offer->token);
+  response.mutable_offer()->set_holder(holding.holder = offer->holder);
+  response.mutable_offer()->mutable_lock()->set_name(holding.name);
+  response.mutable_offer()->mutable_lock()->set_table(holding.table.name());
+  if (call->Send(response)) return call->Finish(absl::OkStatus());
+  holding.Free(call->runtime(), LockHolding::Removal::kNone, {}, [call](const auto&) {});
+}
+
+void WaitForLock(const CallPointer& call, const kv::v1::LockRequest& request,
+                 const TableHandle& table) {
+  if (call->has_ended()) return;
+  const std::string& name = request.lock().name();
+  std::stop_source stop;
+  call->Follow([stop]() mutable { stop.request_stop(); });
+  LockOptions options{
+      .term = key_value::kLockTermMin, .stop = stop.get_token(), .value = request.value()};
+  if (request.has_wait_ms()) options.wait_max = std::chrono::milliseconds(request.wait_ms());
+  LockQueue::Waiter waiter{.id = request.place().waiter(),
+                           .client = request.client().empty() ? "gRPC client" : request.client(),
+                           .term = TermOfLock(request.term_ms())};
+  if (waiter.id != 0) waiter.ticket = request.place().ticket();
+  std::make_shared<key_value::LockClaim>(call->runtime(), table, name, std::move(options))
+      ->Offer({.waiter = std::move(waiter),
+               .on_waiting = ReportWaiting(
+                   call, client::GetRequest(table.name(), *key_value::LockKey(name).item(), {})),
+               .done = std::bind_front(&SendOffer, call, LockHolding{table, name})});
+}
+
+}  // namespace
+
+absl::string_view TableOfLock(const kv::v1::LockName& lock) {
+  return lock.table().empty() ? absl::string_view("ringleader-locks") : lock.table();
+}
+
+absl::StatusOr<LockHolding> HoldingOf(ServedCall& call, const kv::v1::Holding& holding) {
+  RETURN_IF_ERROR(key_value::CheckLockName(holding.lock().name()));
+  if (holding.holder() == key_value::kBrokenHolder)
+    return absl::InvalidArgumentError("the holding has no `holder`; pass on the offer of Lock");
+  return LockHolding{call.client().Table(TableOfLock(holding.lock())), holding.lock().name(),
+                     holding.holder()};
+}
+
+void Serve(const CallPointer& call, kv::v1::LockRequest request) {
+  absl::Status valid = key_value::CheckLockName(request.lock().name());
+  valid.Update(key_value::CheckLockTerm(TermOfLock(request.term_ms())));
+  valid.Update(key_value::CheckBucketValue(request.value(), {}));
+  if (request.wait_ms() < 0) valid.Update(absl::InvalidArgumentError("`wait_ms` is negative"));
+  if (!valid.ok()) return call->Finish(valid);
+  const std::string table(TableOfLock(request.lock()));
+  call->OpenTable(table, key_value::LocksShape(), /*may_create=*/true,
+                  [call, given = std::move(request)](const TableHandle& locks, bool) {
+                    WaitForLock(call, given, locks);
+                  });
+}
+
+void Serve(const CallPointer& call, kv::v1::RenewRequest request) {
+  const std::chrono::milliseconds term = TermOfLock(request.term_ms());
+  if (const absl::Status valid = key_value::CheckLockTerm(term); !valid.ok())
+    return call->Finish(valid);
+  const absl::StatusOr<LockHolding> holding = HoldingOf(*call, request.holding());
+  if (!holding.ok()) return call->Finish(holding.status());
+  holding->Renew(term, call->runtime().clock()).OnReady(FinishHoldersWrite(call, *holding));
+}
+
+void Serve(const CallPointer& call, kv::v1::UnlockRequest request) {
+  const absl::StatusOr<LockHolding> holding = HoldingOf(*call, request.holding());
+  if (!holding.ok()) return call->Finish(holding.status());
+  call->NameCall(request);
+  holding->Free(call->runtime(),
+                request.remove() ? LockHolding::Removal::kIfPossible : LockHolding::Removal::kNone,
+                {}, FinishHoldersWrite(call, *holding));
+}
+
+}  // namespace ringleader::gateway

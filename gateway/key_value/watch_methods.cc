@@ -1,0 +1,181 @@
+// The methods that watch a key, a prefix or a lock.
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "client/client_request.h"
+#include "client/key_value/bucket_items.h"
+#include "client/key_value/bucket_prefixes.h"
+#include "client/key_value/lock_records.h"
+#include "gateway/key_value/methods.h"
+#include "gateway/key_value/prefix_backlog.h"
+
+namespace ringleader::gateway {
+namespace {
+
+using key_value::Snapshot;
+using key_value::WatchedResult;
+
+// WatchStream connects a shared read to one stream. It builds a message only when the client has
+// taken the previous one. The read's listener owns it.
+class WatchStream {
+ public:
+  WatchStream(CallPointer call, data::v1::Request read, bool wants_heartbeats)
+      : call_(std::move(call)), read_(std::move(read)), wants_heartbeats_(wants_heartbeats) {}
+  virtual ~WatchStream() = default;
+
+  static void Start(const std::shared_ptr<WatchStream>& stream, absl::string_view expiry) {
+    ServedCall& call = *stream->call_;
+    if (!call.MayContinue(stream->read_, /*reveals=*/false)) return;
+    key_value::WatchedReads& reads = call.runtime().reads();
+    const std::string key = key_value::WatchKeyOf(stream->read_, expiry);
+    const uint64_t id = call.runtime().NewId();
+    reads.Follow(key, id, std::bind_front(&WatchStream::Take, stream));
+    call.Follow([&reads, key, id] { reads.Remove(key, id); },
+                [weak = std::weak_ptr(stream)] {
+                  if (const auto self = weak.lock()) self->Flush();
+                });
+  }
+
+ protected:
+  ServedCall& call() const { return *call_; }
+
+ private:
+  virtual absl::Status Note(const WatchedResult& result) = 0;
+  virtual bool HasNews() const = 0;
+  virtual bool SendNews() = 0;
+
+  // A result arrives at least each second while the cluster answers.
+  void Take(const absl::StatusOr<WatchedResult>& result) {
+    const absl::Status noted = result.ok() ? Note(*result) : result.status();
+    if (!noted.ok()) return call_->Finish(noted);
+    if (HasNews()) return Flush();
+    if (call_->MayContinue(read_, /*reveals=*/false) && wants_heartbeats_ &&
+        call_->IsHeartbeatDue() && call_->MaySend())
+      call_->Send(kv::v1::Done());
+  }
+
+  void Flush() {
+    while (HasNews() && call_->MaySend() && call_->MayContinue(read_, /*reveals=*/true)) {
+      if (!SendNews()) return;
+    }
+  }
+
+  const CallPointer call_;
+  const data::v1::Request read_;
+  const bool wants_heartbeats_;
+};
+
+// ItemStream sends the `Response` that an item stands for, whenever that differs from the last.
+template <typename Response>
+class ItemStream final : public WatchStream {
+ public:
+  using Convert = absl::StatusOr<Response> (*)(const Snapshot&);
+
+  ItemStream(CallPointer call, data::v1::Request read, bool wants_heartbeats, Convert convert)
+      : WatchStream(std::move(call), std::move(read), wants_heartbeats), convert_(convert) {}
+
+ private:
+  absl::Status Note(const WatchedResult& result) override {
+    if (std::exchange(seen_, result.snapshot) == result.snapshot) return absl::OkStatus();
+    ASSIGN_OR_RETURN(unsent_, convert_(*seen_));
+    if (IdentityOf(*unsent_) == sent_) unsent_.reset();
+    return absl::OkStatus();
+  }
+  bool HasNews() const override { return unsent_.has_value(); }
+  bool SendNews() override {
+    sent_ = IdentityOf(*unsent_);
+    return call().Send(*std::exchange(unsent_, std::nullopt));
+  }
+
+  static uint64_t IdentityOf(const Response& response) {
+    if constexpr (std::is_same_v<Response, kv::v1::WatchResponse>) {
+      return response.state().version();
+    } else {
+      return response.state().token();
+    }
+  }
+
+  const Convert convert_;
+  std::shared_ptr<const Snapshot> seen_;
+  std::optional<Response> unsent_;
+  std::optional<uint64_t> sent_;
+};
+
+class PrefixStream final : public WatchStream {
+ public:
+  using WatchStream::WatchStream;
+
+ private:
+  absl::Status Note(const WatchedResult& result) override {
+    state_ = result.prefix;
+    backlog_.Add(*state_);
+    return absl::OkStatus();
+  }
+  bool HasNews() const override { return state_ != nullptr && !backlog_.empty(); }
+  bool SendNews() override { return call().Send(backlog_.Take(*state_)); }
+
+  const key_value::PrefixState* state_ = nullptr;
+  PrefixBacklog backlog_;
+};
+
+absl::StatusOr<kv::v1::WatchResponse> StateOfKey(const Snapshot& item) {
+  kv::v1::WatchResponse response;
+  kv::v1::Value& value = *response.mutable_state();
+  if (item.items.empty()) return response;
+  Item copy = item.items.front();
+  value.set_found(true);
+  value.set_value(key_value::TakeBucketValue(copy));
+  value.set_version(item.version.number());
+  return response;
+}
+
+absl::StatusOr<kv::v1::WatchLockResponse> HolderOfLock(const Snapshot& item) {
+  kv::v1::WatchLockResponse response;
+  kv::v1::Holder& holder = *response.mutable_state();
+  if (item.items.empty()) return response;
+  ASSIGN_OR_RETURN(const auto record, FromItem<key_value::LockRecord>(item.items.front()));
+  if (!key_value::IsHeld(record)) return response;
+  holder.set_token(record.fence);
+  holder.set_value(record.value.bytes);
+  return response;
+}
+
+}  // namespace
+
+void Serve(const CallPointer& call, kv::v1::WatchRequest request) {
+  call->OpenBucket(request.bucket(), [call, request](const BucketHandle& bucket) {
+    if (const absl::Status valid = key_value::CheckBucketKey(bucket, request.key()); !valid.ok())
+      return call->Finish(key_value::InBucket(bucket, valid));
+    WatchStream::Start(
+        std::make_shared<ItemStream<kv::v1::WatchResponse>>(
+            call,
+            client::GetRequest(bucket.name(), key_value::BucketItem(bucket, request.key()), {}),
+            request.heartbeats(), &StateOfKey),
+        key_value::kBucketExpiry);
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::WatchPrefixRequest request) {
+  call->OpenBucket(request.bucket(), [call, request](const BucketHandle& bucket) {
+    const auto query = key_value::WatchedPrefix(bucket, request.prefix());
+    if (!query.ok()) return call->Finish(key_value::InBucket(bucket, query.status()));
+    WatchStream::Start(std::make_shared<PrefixStream>(call, *query, request.heartbeats()),
+                       key_value::kBucketExpiry);
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::WatchLockRequest request) {
+  if (const absl::Status valid = key_value::CheckLockName(request.lock().name()); !valid.ok())
+    return call->Finish(valid);
+  call->OpenTable(TableOfLock(request.lock()), key_value::LocksShape(), /*may_create=*/true,
+                  [call, request](const TableHandle& locks, bool) {
+                    const Attributes key = key_value::LockKey(request.lock().name());
+                    WatchStream::Start(std::make_shared<ItemStream<kv::v1::WatchLockResponse>>(
+                                           call, client::GetRequest(locks.name(), *key.item(), {}),
+                                           request.heartbeats(), &HolderOfLock),
+                                       "");
+                  });
+}
+
+}  // namespace ringleader::gateway
