@@ -228,8 +228,8 @@ class Core {
   };
   // What an unchecked replica waits for.
   struct Check {
-    uint32_t ticks_left = 0;  // until a leader's message is known to be recent
-    LogPosition target = {};  // the term and the commit index of the first such message
+    uint32_t ticks_left = 0;  // until `target` is final; a leader's message takes the last one
+    LogPosition target = {};  // the leader's term, and the highest commit index that it has sent
   };
 
   // core_check.cc
