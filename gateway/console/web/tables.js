@@ -67,12 +67,12 @@ function keyText(described, schema, role) {
 }
 
 /**
- * DescribeTable also returns 0 for a table or an index that has not been counted.
- * @param {Table} described @param {number} figure @param {{IndexStatus?: string}} [index]
+ * DescribeTable also returns 0 for a table or an index that has not been counted, and nothing without a leader.
+ * @param {Table} described @param {number | undefined} figure @param {{IndexStatus?: string}} [index]
  */
 function counted({ countedMs = 0, CreationDateTime, TableStatus }, figure, format = formatNumber, index = {}) {
   const isCounted = countedMs / 1000 > CreationDateTime && (index.IndexStatus ?? TableStatus) === "ACTIVE";
-  return figure > 0 || isCounted ? format(figure) : "–";
+  return figure !== undefined && (figure > 0 || isCounted) ? format(figure) : "–";
 }
 
 /**

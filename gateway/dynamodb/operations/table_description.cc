@@ -100,14 +100,14 @@ void WriteThroughput(const v1::Throughput& throughput, bool is_provisioned, Json
 }
 
 void WriteIndexes(const meta::TableResponse& response, const v1::TableSettings& settings,
-                  absl::string_view arn, IndexFamily family, JsonWriter& json) {
+                  absl::string_view arn, IndexFamily family, bool has_sizes, JsonWriter& json) {
   const meta::Table& table = response.table();
   if (CountIndexes(table.schema(), family) == 0) return;
   json.Array(ListNameOf(family));
   for (const meta::Index& index : table.schema().indexes()) {
     if (FamilyOf(index) != family) continue;
     WriteIndexDefinition(index, json.Object());
-    WriteSize(response, index.id(), "IndexSizeBytes", json);
+    if (has_sizes) WriteSize(response, index.id(), "IndexSizeBytes", json);
     json.Text("IndexArn", absl::StrCat(arn, "/index/", index.name()));
     if (index.global()) json.Text("IndexStatus", IndexStatusOf(table, index));
     if (index.state() == meta::INDEX_STATE_BACKFILLING)
@@ -255,7 +255,9 @@ absl::StatusOr<std::string> TableBody(absl::string_view member, const Call& call
       .Text("TableStatus", is_restoring ? "CREATING" : TableStatusOf(table));
   if (settings.has_restored()) WriteRestoreSummary(settings.restored(), is_restoring, region, json);
   json.Text("TableArn", arn).Text("TableId", TableUuid(table));
-  WriteSize(*response, table.id(), "TableSizeBytes", json);
+  // DescribeTable has no statistics without a metadata leader, and 0 would claim an empty table.
+  const bool has_sizes = member != "Table" || !response->statistics().empty();
+  if (has_sizes) WriteSize(*response, table.id(), "TableSizeBytes", json);
   WriteSettings(table, settings, json);
   WriteEncryption(call, response->encryption(), settings, json);
   WriteLatestStream(table, region, json);
@@ -264,7 +266,7 @@ absl::StatusOr<std::string> TableBody(absl::string_view member, const Call& call
   WriteAttributeDefinitions(table.schema(), json.Time("CreationDateTime", table.created_ms()));
   WriteKeySchema(table.schema().partition_key(), table.schema().sort_key(), json);
   for (const IndexFamily family : kIndexFamilies)
-    WriteIndexes(*response, settings, arn, family, json);
+    WriteIndexes(*response, settings, arn, family, has_sizes, json);
   WriteReplicas(table, json);
   return json.Finish();
 }

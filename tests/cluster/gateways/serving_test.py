@@ -84,6 +84,9 @@ class ServingTest(unittest.TestCase):
                 aws_client(port).put_item(TableName="things", Item=strings(id=str(port)))
             database = aws_client(gateway.dynamodb_port)
             self.assertEqual(database.scan(TableName="things", ConsistentRead=True)["Count"], 3)
+            described = database.describe_table(TableName="things")["Table"]
+            self.assertEqual(described["TableStatus"], "ACTIVE")
+            self.assertFalse({"ItemCount", "TableSizeBytes"} & described.keys())
             with concurrent.futures.ThreadPoolExecutor() as pool:
                 for refused in (pool.submit(database.scan, TableName="missing", ConsistentRead=True),
                                 pool.submit(database.scan, TableName="things", IndexName="missing")):
