@@ -24,7 +24,7 @@ from suite import install_requirements  # noqa: E402
 # Debian packages compose v1. RING_TEST_COMPOSE names another program, such as v2.
 COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
 IMAGE = "ringleader:serving"
-LAST_RELEASE = "7a3df4e"
+LAST_RELEASE = "2aa870e4"
 REQUIREMENTS = Path(__file__).with_name("requirements.txt")
 PROGRAMS = ("ring-node", "ring-coordinator", "ring-gateway", "ringleader", "ringctl")
 ENGINE_FOLDER = f"{ROOT}/build/compose"

@@ -37,7 +37,9 @@ TEST(ClusterBackupTest, EachPartOfTheMetadataIsRestoredOrDeclaredAsLeftOut) {
       "last_replica", "last_table", "last_partition", "last_coordinator_replica", "removed_before",
       "deleted_before",
       // Restored tables start new streams, and deleted tables stay deleted.
-      "streams", "stream_owners", "shard_clock", "deleted_tables"};
+      "streams", "stream_owners", "shard_clock", "deleted_tables",
+      // A receipt answers retries for minutes, and only in its own cluster.
+      "table_receipts"};
   const google::protobuf::Descriptor& image = *v1::MetadataImage::descriptor();
   for (int i = 0; i < image.field_count(); ++i) {
     const std::string name(image.field(i)->name());
