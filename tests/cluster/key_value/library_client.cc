@@ -507,6 +507,9 @@ TEST_F(KeyValueTest, AnOperatorSeesTheQueueAndBreaksALock) {
   EXPECT_GT(waiting.Wait().value().token(), broken.token);
 }
 
+// Tokens follow the time in microseconds, which reaches this one in the year 2223.
+constexpr uint64_t kFutureToken = 8'000'000'000'000'000;
+
 TEST_F(KeyValueTest, UnusedLocksAreDeletedAndTheirTokensStillRise) {
   const LockTable locks = client_->OpenLocks(name_ + "-locks").value();
   const TableHandle table = client_->Table(name_ + "-locks");
@@ -518,7 +521,7 @@ TEST_F(KeyValueTest, UnusedLocksAreDeletedAndTheirTokensStillRise) {
   // The token of a restored item can be ahead of the log, so deleting it would lower the next one.
   EXPECT_SUCCESS(table
                      .Put({{"name", "restored"},
-                           {"fence", 1'000'000'000},
+                           {"fence", kFutureToken},
                            {"term_ms", 1},
                            {"renewed_ms", 1},
                            {"value", Binary{}}})
@@ -600,12 +603,12 @@ TEST_F(KeyValueTest, ACallerThatDoesNotWaitReplacesADeadHolderOfTheStoredFormat)
   EXPECT_SUCCESS(client_->Table("ringleader-locks")
                      .Put({{"name", name_},
                            {"holder", 5},
-                           {"fence", 41},
+                           {"fence", kFutureToken},
                            {"term_ms", 500},
                            {"renewed_ms", 1},
                            {"value", Binary{}}})
                      .status());
-  EXPECT_EQ(client_->Lock(name_, {.term = 1h, .wait_max = 0s}).value().token(), 42U);
+  EXPECT_EQ(client_->Lock(name_, {.term = 1h, .wait_max = 0s}).value().token(), kFutureToken + 1);
 }
 
 TEST_F(KeyValueTest, WatchesAndLocksSurviveARollingRestart) {

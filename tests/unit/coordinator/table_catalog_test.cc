@@ -57,7 +57,7 @@ TEST(TableReceiptsTest, TheySurviveARestartAndAreBoundedInSize) {
   v1::MetadataImage image;
   receipts.AddToImage(image);
   EXPECT_EQ(absl::BytesToHexString(image.SerializeAsString()),
-            "a203100a090901000000000000001a03120174");
+            "a203100a090901000000000000001203120174");
   receipts = TableReceipts::FromImage(image);
   EXPECT_EQ(receipts.Find(call, "t"), nullptr);
   v1::TableCall retry = call;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/process/features.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {
@@ -31,22 +32,23 @@ Request Scan(data::v1::Consistency consistency) {
   return scan;
 }
 
-// A thousand requests of 150 bytes, each refused with an item of 390 KB, and all of these wait for
-// one entry of the log: what finds no room is to be asked again.
-TEST(PartitionBoundsTest, AnswersThatWaitAreMemoryToo) {
+// Sends requests of 150 bytes at once, each of which is refused with an item of 390 KB. Checks that
+// their answers fit the partition's memory, and sets how many were throttled instead.
+void FailWithLargeItems(uint32_t cluster_version, int count, int& throttled) {
   PartitionWorld world(31, 1);
   world.CreatePartition(1);
   const std::string item =
       absl::StrCat(R"({"pk":"a","sk":1,"v":")", std::string(390'000, 'x'), R"("})");
   ASSERT_EQ(world.Call(PutRequest(item)).error(), data::v1::ERROR_NONE);
   const uint64_t leader = world.WaitForLeader();
+  world.node(leader).registry->SetClusterVersion(cluster_version);
   Request put = PutRequest(R"({"pk":"a","sk":1})");
   put.mutable_put()->mutable_expressions()->set_condition("attribute_not_exists(pk)");
   put.mutable_put()->set_return_item_on_condition_failure(true);
   put.mutable_session()->set_session(7);
   put.mutable_session()->set_lowest_outstanding(1);
-  int failed = 0, throttled = 0;
-  for (int i = 1; i <= 1000; ++i) {
+  int failed = throttled = 0;
+  for (int i = 1; i <= count; ++i) {
     put.mutable_session()->set_sequence(i);
     world.Send(leader, put, [&](const Response& response) {
       failed += response.error() == data::v1::ERROR_CONDITION_FAILED;
@@ -54,15 +56,29 @@ TEST(PartitionBoundsTest, AnswersThatWaitAreMemoryToo) {
     });
   }
   uint64_t most = 0;
-  for (int i = 0; i < 5000 && failed + throttled < 1000; ++i) {
+  for (int i = 0; i < 5000 && failed + throttled < count; ++i) {
     ASSERT_TRUE(world.simulation().Step());
     most = std::max(most, world.node(leader).admission->bytes());
   }
-  EXPECT_EQ(failed + throttled, 1000);
+  EXPECT_EQ(failed + throttled, count);
   EXPECT_GT(failed, 50);
-  EXPECT_GT(throttled, 0);
   EXPECT_LE(most, AdmissionOptions().partition_bytes_max);
   EXPECT_EQ(world.node(leader).admission->bytes(), 0u);
+}
+
+// Without receipts, all answers wait for one entry of the log.
+TEST(PartitionBoundsTest, AnswersThatWaitAreMemoryToo) {
+  int throttled = 0;
+  FailWithLargeItems(feature::kCallReceipts.version - 1, 1000, throttled);
+  EXPECT_GT(throttled, 0);
+}
+
+// The receipts' items fill the entries, so the later requests wait unevaluated.
+TEST(PartitionBoundsTest, AnswersWithReceiptsWaitTheirTurn) {
+  int throttled = 0;
+  const auto count = static_cast<int>(AdmissionOptions().partition_bytes_max / 390'000 * 2);
+  FailWithLargeItems(feature::kCallReceipts.version, count, throttled);
+  EXPECT_EQ(throttled, 0);
 }
 
 TEST(PartitionBoundsTest, LargeWritesThatFillAPartitionLeaveRoomForSmallOnes) {

@@ -174,9 +174,6 @@ TEST(PartitionTest, ACopyOfAnAttemptThatWasAloneGetsARecord) {
   EXPECT_EQ(PlainJson(world.Call(GetRequest("a", 1)).item()), R"({"pk":"a","sk":1})");
 }
 
-// Protects a client whose writes were all open at once: when they have their outcomes, the next one
-// says so, and is not refused for results that it lets go of itself. What it does not let go of
-// stays bounded.
 TEST(PartitionTest, ARetryInASessionGetsAReturnedItemOfAnySize) {
   PartitionWorld world(1, 1);
   world.CreatePartition(1);
@@ -192,6 +189,9 @@ TEST(PartitionTest, ARetryInASessionGetsAReturnedItemOfAnySize) {
   EXPECT_EQ(second.item_version(), first.item_version());
 }
 
+// Protects a client whose writes were all open at once: when they have their outcomes, the next one
+// says so, and is not refused for results that it lets go of itself. What it does not let go of
+// stays bounded.
 TEST(PartitionTest, AFullSessionTakesAWriteThatSaysWhatWasAnswered) {
   PartitionWorld world(18, 1);
   world.CreatePartition(1);
