@@ -134,13 +134,15 @@ std::optional<std::string> CacheKeys::KeyOfRead(const data::v1::Request& request
   const ReadSections::Section section(sections_);
   const model::TableSchema* const table = TableOf(request);
   if (table == nullptr || request.has_unchanged()) return std::nullopt;
+  // A cache has neither the node's time nor the item's. Only Redis copes with a get without them.
+  if (request.wants_time() && !model::IsReservedTable(table->name)) return std::nullopt;
   if (request.has_get()) {
     const absl::StatusOr<Item> key = model::DecodeItem(request.get().key());
     std::string bytes;
     if (!key.ok() || !EncodeKey(table, *key, &bytes)) return std::nullopt;
     return bytes;
   }
-  if (request.wants_time() || model::IsReservedTable(table->name)) return std::nullopt;
+  if (model::IsReservedTable(table->name)) return std::nullopt;
   if (request.query().consistency() != data::v1::CONSISTENCY_EVENTUAL)
     return PageKeyOf(*table, request.query());
   data::v1::Query linearizable = request.query();

@@ -14,9 +14,9 @@ from cluster import Cluster, await_true, run_tests  # noqa: E402
 WAIT_S = 180
 
 
-def take(cluster: Cluster, name: str) -> int:
+def take(cluster: Cluster, name: str, route: str = "direct") -> int:
     """Takes and releases a lock, and returns its token."""
-    return int(cluster.ringctl("lock", name, "--", "sh", "-c", "echo $RINGLEADER_LOCK_TOKEN").stdout)
+    return int(cluster.ringctl("--route", route, "lock", name, "--", "sh", "-c", "echo $RINGLEADER_LOCK_TOKEN").stdout)
 
 
 class TokensTest(unittest.TestCase):
@@ -39,6 +39,15 @@ class TokensTest(unittest.TestCase):
             new.ringctl("backup", "restore", "--all", arn)
             for name, token in last.items():
                 self.assertGreater(take(new, name), token, name)
+
+    def test_tokens_rise_through_a_prune_on_both_routes(self) -> None:
+        with Cluster(nodes=1, replicas=1, partitions=1) as cluster:
+            tokens = []
+            for route in ("direct", "coordinators") * 2:
+                tokens.append(take(cluster, "shared", route))
+                cluster.ringctl("--route", route, "locks", "prune", "--unused-s", "0")
+                self.assertEqual(cluster.exported("ringleader-locks"), [])
+            self.assertEqual(tokens, sorted(set(tokens)))
 
     def test_tokens_rise_through_a_recovery(self) -> None:
         with Cluster(partitions=1) as cluster:
