@@ -108,7 +108,7 @@ class ClusterCopyTest(CopyTest):
         copy.start("node-2")
         self.check_apart(original, copy)
 
-    def test_copied_nodes_neither_call_the_coordinators_that_they_have_stored_nor_displace_their_originals(self) -> None:
+    def test_copied_nodes_neither_call_their_stored_coordinators_nor_displace_their_originals(self) -> None:
         original, copy = self.start(partitions=2)
         start_all(original)
         original.await_health(WAIT_S)

@@ -40,7 +40,7 @@ def prepare_sdks() -> None:
 
 def read_message(stream: Any) -> bytes:
     """Returns one HTTP message, or nothing at the end of the stream."""
-    head = b"".join(itertools.takewhile(bytes.strip, stream))
+    head = b"".join(itertools.takewhile(lambda line: line not in (b"\r\n", b"\n"), stream))
     length = sum(int(line[15:]) for line in head.lower().splitlines() if line.startswith(b"content-length:"))
     return head and head + b"\r\n" + stream.read(length)
 
@@ -141,7 +141,8 @@ class SdkLoad:
         assert not wrong, f"these counters differ from the number of their calls: {wrong}"
         assert items.keys() >= set(self.created), "acknowledged puts are lost"
         history = Path(self.cluster.directory, "sdks.history")
-        history.write_text("".join(json.dumps(each) + "\n" for each in self.events if each["ok"] or each["op"] == "add"))
+        events = [each for each in self.events if each["ok"] or each["op"] == "add"]
+        history.write_text("".join(json.dumps(each) + "\n" for each in events))
         checked = subprocess.run([f"{BIN}/ring-history", "--check", history], capture_output=True, text=True)
         assert checked.returncode == 0, checked.stdout + checked.stderr
         assert len(+self.counts) > 2 * len(SDKS) and self.balancer.cuts, f"too little has happened: {self.counts}"
