@@ -2032,7 +2032,7 @@ func (x *LockResponse) GetToken() uint64 {
 type RenewRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Holding       *Holding               `protobuf:"bytes,1,opt,name=holding,proto3" json:"holding,omitempty"`
-	TermMs        int64                  `protobuf:"varint,2,opt,name=term_ms,json=termMs,proto3" json:"term_ms,omitempty"` // from 3 seconds to an hour; 0 is 30 seconds
+	TermMs        int64                  `protobuf:"varint,2,opt,name=term_ms,json=termMs,proto3" json:"term_ms,omitempty"` // from 3 seconds to an hour, and equal in all calls of one holding; 0 is 30 seconds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -83,7 +83,7 @@ type KeyValueClient interface {
 	// Lists and deletes the keys of a prefix. It is a series of writes, so a repeated call runs again.
 	DeletePrefix(ctx context.Context, in *DeletePrefixRequest, opts ...grpc.CallOption) (*DeletePrefixResponse, error)
 	// Stores a key that lives while its owner renews it. Call it again with `is_renewal` after each third of the term.
-	// A renewal fails with FAILED_PRECONDITION if another client has written the key.
+	// A renewal stores a missing key again, and fails with FAILED_PRECONDITION if another client has put the key.
 	Keep(ctx context.Context, in *KeepRequest, opts ...grpc.CallOption) (*Done, error)
 	// A watch sends the current state, and then later ones. It may skip states, and always ends on the newest. The stream
 	// ends with an error if the server cannot read; call again, and compare the new state with the last one.
@@ -350,7 +350,7 @@ type KeyValueServer interface {
 	// Lists and deletes the keys of a prefix. It is a series of writes, so a repeated call runs again.
 	DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error)
 	// Stores a key that lives while its owner renews it. Call it again with `is_renewal` after each third of the term.
-	// A renewal fails with FAILED_PRECONDITION if another client has written the key.
+	// A renewal stores a missing key again, and fails with FAILED_PRECONDITION if another client has put the key.
 	Keep(context.Context, *KeepRequest) (*Done, error)
 	// A watch sends the current state, and then later ones. It may skip states, and always ends on the newest. The stream
 	// ends with an error if the server cannot read; call again, and compare the new state with the last one.
