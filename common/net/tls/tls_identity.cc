@@ -66,6 +66,16 @@ absl::StatusOr<PeerRole> UsableRoleOf(X509& certificate) {
       "the certificate needs the extended key usage clientAuth", serves ? " and serverAuth" : ""));
 }
 
+bool ShareAnAuthority(const TlsMaterial& before, const TlsMaterial& after) {
+  for (const Certificate& old : ParseCertificates(before.authority_pem)) {
+    for (const Certificate& each : ParseCertificates(after.authority_pem)) {
+      if (EVP_PKEY_eq(X509_get0_pubkey(old.get()), X509_get0_pubkey(each.get())) == 1) return true;
+    }
+  }
+  ERR_clear_error();
+  return false;
+}
+
 }  // namespace
 
 TlsIdentity::TlsIdentity(FileSystem& files, Clock& clock, std::string identity_path,
@@ -169,6 +179,14 @@ absl::Status TlsIdentity::Reread() {
     return absl::OkStatus();
   }
   RETURN_IF_ERROR(Annotate(Validate(read), identity_path_));
+  // With another cluster's folder, a server would join that cluster, and then could not open its
+  // data after a restart. A folder of a Kubernetes secret has no master keys.
+  const bool is_server = role_ != PeerRole::kNone && role_ != PeerRole::kClient;
+  if (is_server && key_path_.empty() && !ShareAnAuthority(*material_, read)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        authority_path_, " has none of the authorities in use, so it may be another cluster's. ",
+        "Restart this server to use it"));
+  }
   if (material_ != nullptr) LogInfo("loaded the changed certificate ", identity_path_);
   material_ = std::make_shared<const TlsMaterial>(std::move(read));
   return absl::OkStatus();

@@ -145,6 +145,19 @@ class SecuredClusterTest(unittest.TestCase):
         self.assertAlmostEqual((expiry - time.time()) / 86400, 30, delta=1)
         self.cluster.ringctl("put", "pets", '{"name": "after renewal"}')
 
+    def test_a_running_server_does_not_take_another_clusters_folder(self) -> None:
+        other, own = f"{self.cluster.directory}/foreign", f"{self.cluster.secrets}/node"
+        init(other)
+        saved = shutil.copytree(own, f"{other}/saved")
+        self.addCleanup(shutil.copytree, saved, own, dirs_exist_ok=True)
+        for name in ("ca.pem", "identity.pem"):
+            shutil.copy(f"{other}/node/{name}", own)
+        client = tls_context(f"{self.cluster.secrets}/client", f"{self.cluster.secrets}/client")
+        await_true(20, lambda: served_certificate(self.cluster.node_addresses["node-2"], client,
+                                                  "node.ringleader.internal")
+                   and "none of the authorities in use" in self.cluster.log("node-2"),
+                   lambda: self.cluster.log("node-2"))
+
     def test_unfinished_handshakes_are_bounded_and_keep_nobody_out(self) -> None:
         descriptors = f"/proc/{self.cluster.processes['coordinator-0'].pid}/fd"
         with contextlib.ExitStack() as stack:
