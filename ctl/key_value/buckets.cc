@@ -31,6 +31,7 @@ struct BucketArguments {
   std::string value;
   const CLI::Option* value_option = nullptr;
   uint32_t ttl_s = 0;
+  uint32_t term_s = KeepOptions().term / std::chrono::seconds(1);
   int64_t by = 1;
   bool is_ordered = false;
   bool is_prefix = false;
@@ -191,6 +192,15 @@ absl::Status WatchKey(Context& context, const BucketHandle& bucket,
   return printer.AwaitEnd();
 }
 
+absl::Status KeepKey(Context&, const BucketHandle& bucket, const BucketArguments& arguments) {
+  WatchPrinter loss;
+  const auto on_lost = [&loss](const absl::Status& cause) { loss.Show(cause); };
+  ASSIGN_OR_RETURN(const KeptKey kept,
+                   bucket.Keep(arguments.key, arguments.value,
+                               {std::chrono::seconds(arguments.term_s), on_lost}));
+  return loss.AwaitEnd();
+}
+
 // BucketCommands adds the commands of `kv`, which share their arguments.
 class BucketCommands {
  public:
@@ -212,7 +222,8 @@ class BucketCommands {
 CLI::App* BucketCommands::Add(const char* name, decltype(&PutKey) run, const char* description) {
   CLI::App* command = group_.add_subcommand(name, description);
   command->add_option("bucket", arguments_->bucket, "The bucket's name")->required();
-  const bool creates = run == &CreateBucket || run == &PutKey || run == &IncrementKey;
+  const bool creates =
+      run == &CreateBucket || run == &PutKey || run == &IncrementKey || run == &KeepKey;
   if (creates) {
     command->add_flag("--ordered", arguments_->is_ordered,
                       "Create an ordered bucket, and fail if a hashed one exists");
@@ -224,7 +235,7 @@ CLI::App* BucketCommands::Add(const char* name, decltype(&PutKey) run, const cha
       ASSIGN_OR_RETURN(const BucketHandle bucket,
                        creates ? connection->OpenBucket(arguments->bucket, {arguments->is_ordered})
                                : connection->OpenExistingBucket(arguments->bucket));
-      if (run == &WatchKey) interruption.emplace();
+      if (run == &WatchKey || run == &KeepKey) interruption.emplace();
       return run(context, bucket, *arguments);
     };
   });
@@ -267,6 +278,13 @@ void BucketCommands::AddWrites() {
       ->capture_default_str();
   increment->add_option("--ttl-s", arguments_->ttl_s,
                         "The lifetime in seconds, unless the key already has one");
+  CLI::App* keep = AddWithKey("keep", &KeepKey,
+                              "Store a value, and renew it until a signal ends the command and "
+                              "deletes the key. It creates the bucket if that is missing");
+  keep->add_option("value", arguments_->value, "The value")->required();
+  keep->add_option("--term-s", arguments_->term_s,
+                   "The seconds for which the key outlives a command that was killed")
+      ->capture_default_str();
   AddWithKey("touch", &TouchKey,
              "Give a value a new lifetime. The exit code is 3 if the key is missing")
       ->add_option("--ttl-s", arguments_->ttl_s, "The lifetime, in seconds; 0 is unlimited")

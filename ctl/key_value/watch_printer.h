@@ -21,12 +21,12 @@ class WatchPrinter {
       Show(state.ok() ? absl::StatusOr<std::string>(text_of(*state)) : state.status());
     };
   }
+  // Prints a state or a transient error. Any other error ends the command.
+  void Show(const absl::StatusOr<std::string>& text);
   // Returns the error that ends the command.
   absl::Status AwaitEnd();
 
  private:
-  void Show(const absl::StatusOr<std::string>& text);
-
   Mutex mutex_;
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
 };

@@ -1,5 +1,5 @@
 // A list of live services. `registry NAME ADDRESS` registers one for as long as it runs, and prints
-// the list whenever that changes. A service that is killed drops out when its lifetime ends.
+// the list whenever that changes. A service that is killed drops out when its term ends.
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 #include <absl/time/clock.h>
@@ -10,7 +10,7 @@
 
 namespace {
 
-constexpr std::chrono::seconds kLifetime{6};
+constexpr std::chrono::seconds kTerm{6};
 
 std::string Variable(const char* name, const char* fallback) {
   const char* const value = std::getenv(name);
@@ -33,19 +33,14 @@ absl::Status Serve(const std::string& name, const std::string& address) {
   auto registry = (*client)->OpenBucket("registry", {.ordered = true});
   if (!registry.ok()) return registry.status();
 
-  const std::string key = "services/" + name;
-  absl::Status renewed = registry->Put(key, address, {.ttl = kLifetime});
-  if (!renewed.ok()) return renewed;
+  const auto on_lost = [](const absl::Status& cause) {
+    Say("the registration has ended: " + std::string(cause.message()));
+  };
+  auto kept = registry->Keep("services/" + name, address, {.term = kTerm, .on_lost = on_lost});
+  if (!kept.ok()) return kept.status();
   // The renewals change no value, so they do not wake this callback.
   auto watch = registry->WatchPrefix("services/", ShowServices);
-  while (true) {
-    absl::SleepFor(absl::FromChrono(kLifetime / 3));  // The service works here.
-    renewed = registry->Touch(key, kLifetime);
-    // The key has expired if this process or the cluster was stalled for too long.
-    if (ringleader::KindOf(renewed) == ringleader::ErrorKind::kConditionFailed)
-      renewed = registry->Put(key, address, {.ttl = kLifetime});
-    if (!renewed.ok()) Say("the renewal failed: " + std::string(renewed.message()));
-  }
+  while (true) absl::SleepFor(absl::Seconds(1));  // The service works here.
 }
 
 }  // namespace

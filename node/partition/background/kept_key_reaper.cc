@@ -8,7 +8,7 @@
 #include "common/process/features.h"
 #include "model/item_codec.h"
 #include "model/kept_key.h"
-#include "node/storage/records.h"
+#include "node/execution/index_reads.h"
 
 namespace ringleader {
 namespace {

@@ -9,6 +9,7 @@
 #include "tests/simulation/cluster/cluster_world.h"
 #include "tests/simulation/key_value/key_value_scenes.h"
 #include "tests/simulation/key_value/key_value_worker.h"
+#include "tests/simulation/key_value/service_worker.h"
 #include "tests/simulation/run/run_draws.h"
 
 namespace ringleader::simulation {
@@ -18,6 +19,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr int kKeyValueClients = 3;
+constexpr HostId kServiceWorkerHost = kClientHosts + 50;
 
 ClusterOptions DrawKeyValueCluster(Random& random) {
   ClusterOptions cluster;
@@ -29,6 +31,7 @@ ClusterOptions DrawKeyValueCluster(Random& random) {
   cluster.clock_step_max = milliseconds(2);
   cluster.routes = {RoutePolicy::kAuto, RoutePolicy::kDirect, RoutePolicy::kCoordinators};
   cluster.cache_bytes = {0, 1 << 20};
+  cluster.door_cache_bytes = random.Chance(0.5) ? 0 : 1 << 20;
   cluster.node.partition.grants = random.Chance(0.85);
   cluster.node.block_cache_bytes = cluster.node.memtable_bytes = 1 << 20;
   cluster.node.free_bytes_min = 64 << 10;
@@ -102,6 +105,16 @@ class KeyValueRun {
   void Form() {
     world_.Create();
     for (int client = 0; client < kKeyValueClients; ++client) StartWorker(client);
+    // A large prefix is watched by its changes.
+    Await("the prefix cannot be padded", [&, is_large = random_.Chance(0.5)] {
+      const auto bucket = world_.administration().OpenBucket(KeyValueWorker::kOrderedBucket);
+      return bucket.ok() && bucket->Put("pair/m", std::string(is_large ? 10'000 : 1, 'v')).ok();
+    });
+    service_ = std::make_unique<ServiceWorker>(world_, kServiceWorkerHost,
+                                               [this](const KeyValueEvent& event) {
+                                                 events_.push_back(event);
+                                                 simulation_.Trace(event.number);
+                                               });
   }
 
   void UndoLater(const char* what, Task undo) {
@@ -190,8 +203,9 @@ class KeyValueRun {
     const auto counter = bucket_->Get(KeyValueWorker::kCounter);
     if (!Expect(counter.ok() && counter->has_value(), "the counter cannot be read")) return;
     counter_ = std::stoull((*counter)->value);
-    const std::string violation =
-        CheckKeyValueHistory(events_, counter_, {ids_.begin(), ids_.end()});
+    std::vector<uint64_t> running(ids_.begin(), ids_.end());
+    running.push_back(service_->id());
+    const std::string violation = CheckKeyValueHistory(events_, counter_, running);
     Expect(violation.empty(), violation);
   }
 
@@ -205,8 +219,10 @@ class KeyValueRun {
     Await("after healing, the lock is not acquired",
           [&] { return Count(KeyValueEvent::Kind::kAcquired) > acquired + 1; });
     for (const auto& worker : workers_) worker->Stop();
-    Await("a worker does not stop",
-          [&] { return std::ranges::all_of(workers_, &KeyValueWorker::IsIdle); });
+    service_->Stop();
+    Await("a worker does not stop", [&] {
+      return std::ranges::all_of(workers_, &KeyValueWorker::IsIdle) && service_->IsIdle();
+    });
     Await("the leaders stay uneven", [&] {
       std::string why;
       return world_.Placed(&why);
@@ -238,7 +254,7 @@ class KeyValueRun {
     CheckHistory();
   }
 
-  // The nodes' clocks stay behind, so the item is not deleted.
+  // Only the coordinators' clocks end the value. The nodes' stay behind, so it is not deleted.
   void CheckExpiry() {
     Expect(bucket_->Put("brief", "", {.ttl = std::chrono::hours(1)}).ok(), "a put has failed");
     std::optional<BucketEntry> seen;
@@ -247,7 +263,12 @@ class KeyValueRun {
     simulation_.RunFor(seconds(1));
     if (!Expect(seen.has_value(), "expiry: a live value is missing")) return;
     const ReadVersion version = seen->version;
-    world_.machine(ClientHost(kKeyValueClients)).clock->JumpWall(std::chrono::hours(1));
+    world_.machine(ClientHost(kKeyValueClients)).clock->JumpWall(std::chrono::hours(2));
+    Expect(bucket_->Get("brief").value() && !bucket_->Put("brief", "", {.if_absent = true}).ok(),
+           "expiry: a client's fast clock ends a value");
+    for (const HostId host : world_.Hosts(MachineKind::kCoordinator))
+      world_.machine(host).clock->JumpWall(std::chrono::hours(1));
+    simulation_.RunFor(seconds(6));
     Expect(!bucket_->Get("brief").value() && bucket_->List("brief").Collect().value().empty(),
            "expiry: an expired value is read");
     Expect(!bucket_->Put("brief", "", {.if_version = version}).ok(),
@@ -316,6 +337,7 @@ class KeyValueRun {
   int pending_ = 0;  // faults that are not undone yet
   uint64_t counter_ = 0;
   ClusterWorld world_{simulation_, DrawKeyValueCluster(random_)};
+  std::unique_ptr<ServiceWorker> service_;
   std::optional<BucketHandle> bucket_;
 };
 

@@ -1,6 +1,7 @@
 #include "tests/simulation/key_value/key_value_scenes.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -34,7 +35,9 @@ class KeyValueScenes {
     for (const auto scene :
          {&KeyValueScenes::LiveQueue, &KeyValueScenes::StoppedWaits, &KeyValueScenes::BrokenLock,
           &KeyValueScenes::RacingIncrements, &KeyValueScenes::LargePrefix,
-          &KeyValueScenes::LaterTable, &KeyValueScenes::QueueWithDeadWaiters}) {
+          &KeyValueScenes::ForgottenChanges, &KeyValueScenes::LaterTable,
+          &KeyValueScenes::DeadHolder, &KeyValueScenes::KeptKeys, &KeyValueScenes::LongQueue,
+          &KeyValueScenes::QueueWithDeadWaiters}) {
       if (world_.violation().empty()) (this->*scene)();
     }
   }
@@ -47,9 +50,9 @@ class KeyValueScenes {
   }
 
   // Each waiter adds its number to the result when it gets the lock, and releases that at once.
-  Order Enqueue(const char* name) {
+  Order Enqueue(const char* name, int waiters = kSceneWaiters) {
     const auto order = std::make_shared<std::vector<int>>();
-    for (int waiter = 0; waiter < kSceneWaiters; ++waiter) {
+    for (int waiter = 0; waiter < waiters; ++waiter) {
       locks_[waiter % kSceneClients]
           .LockAsync(name, {.term = kSceneTerm})
           .OnReady([order, waiter](const absl::StatusOr<LockHandle>& lock) {
@@ -142,7 +145,9 @@ class KeyValueScenes {
       Expect(buckets_[0].Put(absl::StrCat("big/m", i), std::string(360'000, 'v')).ok(),
              "a put has failed");
     std::string seen;
+    size_t keys = 0;
     const WatchHandle watch = buckets_[1].WatchPrefix("big/", [&](const auto& entries) {
+      if (entries.ok()) keys = entries->values.size();
       if (!entries.ok() || !entries->values.contains("big/z")) return;
       seen = entries->values.at("big/z");
       Expect(entries->values.contains("big/a") && entries->values.at("big/a") == seen,
@@ -162,6 +167,114 @@ class KeyValueScenes {
     Expect(seen == value, "last value: a large watch has not ended on it");
     Expect(buckets_[0].DeletePrefix("big/").value_or(0) == paddings + 2U,
            "a prefix is not deleted");
+    Expect(Eventually(seconds(10), [&] { return keys == 0; }), "last value: a deleted key stays");
+  }
+
+  bool Eventually(Duration within, const std::function<bool()>& holds) {
+    for (const Duration end = simulation_.now() + within; !holds() && simulation_.now() < end;)
+      simulation_.RunFor(milliseconds(50));
+    return holds();
+  }
+
+  // The next leader has not seen the write that the watcher has missed.
+  void ForgottenChanges() {
+    Expect(buckets_[0].Put("wide/a", std::string(10'000, 'v')).ok(), "a put has failed");
+    size_t keys = 0;
+    const WatchHandle watch = buckets_[1].WatchPrefix("wide/", [&](const auto& entries) {
+      if (entries.ok()) keys = entries->values.size();
+    });
+    Expect(Eventually(seconds(10), [&] { return keys == 1; }), "last value: a watch has none");
+    world_.Pause(kClientHosts + 2);
+    Expect(buckets_[0].Put("wide/b", "").ok(), "a put has failed");
+    for (const HostId host : world_.Hosts(MachineKind::kNode)) world_.Kill(host);
+    for (const HostId host : world_.Hosts(MachineKind::kNode)) world_.Start(host);
+    world_.Resume(kClientHosts + 2);
+    Expect(Eventually(seconds(30), [&] { return keys == 2; }),
+           "last value: a watch has missed a write before a restart");
+    AwaitCalm();
+  }
+
+  void AwaitCalm() {
+    std::string why;
+    Expect(Eventually(seconds(120), [&] { return world_.Placed(&why); }),
+           "the leaders stay uneven");
+    simulation_.RunFor(seconds(6));
+  }
+
+  // The first waiters leave in turn, as in a rolling restart. No client waits for the other lock.
+  void DeadHolder() {
+    constexpr seconds kTerm{6};
+    const LockHandle dead = locks_[kDyingClient].Lock("dead", {.term = kTerm}).value();
+    const LockHandle unwanted = locks_[kDyingClient].Lock("unwanted", {.term = kTerm}).value();
+    std::vector<std::stop_source> leaving(3);
+    for (const std::stop_source& stop : leaving) {
+      locks_[0].LockAsync("dead", {.stop = stop.get_token()}).OnReady([](const auto&) {});
+      simulation_.RunFor(milliseconds(200));
+    }
+    auto last = locks_[2].LockAsync("dead");
+    simulation_.RunFor(seconds(1));
+    world_.Pause(kClientHosts + 1 + kDyingClient);
+    for (std::stop_source& stop : leaving) {
+      simulation_.RunFor(milliseconds(1300));
+      stop.request_stop();
+    }
+    Expect(Eventually(seconds(5), [&] { return last.is_ready(); }),
+           "a dead holder's term starts again with each first waiter");
+    Expect(locks_[0].Prune({}).ok() && locks_[0].Inspect("unwanted").value().token == 0,
+           "pruning leaves the lock of a dead holder");
+    world_.Resume(kClientHosts + 1 + kDyingClient);
+  }
+
+  // The outage takes a majority of the nodes, or all coordinators and the owner's way to the nodes.
+  void KeptKeys() {
+    const seconds term(random_.Between(3, 6));
+    const KeptKey dying = buckets_[kDyingClient].Keep("kept/dying", "", {.term = term}).value();
+    KeptKey leaving = buckets_[0].Keep("kept/leaving", "", {.term = term}).value();
+    size_t keys = 0;
+    size_t keys_min = 2;
+    const WatchHandle watch = buckets_[2].WatchPrefix("kept/", [&](const auto& entries) {
+      if (!entries.ok()) return;
+      keys = entries->values.size();
+      Expect(keys >= keys_min, "kept keys: one has ended while its owner lives");
+    });
+    simulation_.RunFor(milliseconds(random_.Below(8000)));
+    std::vector<HostId> down = world_.Hosts(MachineKind::kCoordinator);
+    if (random_.Chance(0.5)) {
+      down = world_.Hosts(MachineKind::kNode);
+      down.erase(down.begin() + random_.Between(0, 2));
+    }
+    for (const HostId host : down) world_.Kill(host);
+    simulation_.RunFor(seconds(10));
+    for (const HostId host : down) world_.Start(host);
+    AwaitCalm();
+    keys_min = 0;
+    Expect(leaving.Release().ok() && Eventually(seconds(1), [&] { return keys == 1; }),
+           "kept keys: a released one stays");
+    world_.Pause(kClientHosts + 1 + kDyingClient);
+    Expect(Eventually(term + seconds(2), [&] { return keys == 0; }),
+           "kept keys: that of a dead owner stays");
+    world_.Resume(kClientHosts + 1 + kDyingClient);
+    Expect(Eventually(term, [&] { return keys == 1; }), "kept keys: an owner does not return");
+  }
+
+  // The waiters far behind rest, and some of them die meanwhile.
+  void LongQueue() {
+    constexpr int kWaiters = 30;
+    if (!random_.Chance(0.3)) return;
+    LockHandle held = locks_[0].Lock("long", {.term = kSceneTerm}).value();
+    const Order order = Enqueue("long", kWaiters);
+    simulation_.RunFor(seconds(5));
+    const int64_t renewed_ms = locks_[0].Inspect("long").value().waiters.back().renewed_ms;
+    simulation_.RunFor(seconds(8));
+    Expect(locks_[0].Inspect("long").value().waiters.back().renewed_ms == renewed_ms,
+           "a long queue: its last waiter keeps writing");
+    world_.Pause(kClientHosts + 1 + kDyingClient);
+    Expect(held.Release().ok(), "a release has failed");
+    ExpectTurns(order, kWaiters - kWaiters / kSceneClients, 2 * kSceneTerm, "a long queue");
+    world_.Resume(kClientHosts + 1 + kDyingClient);
+    Expect(Eventually(2 * kSceneTerm, [&] { return order->size() == kWaiters; }),
+           "a long queue: a waiter that was paused does not get its turn");
+    AwaitCalm();
   }
 
   // The old version gets the new item's log index, as if that index had recurred.

@@ -1,0 +1,225 @@
+#include "tests/simulation/key_value/service_worker.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "gateway/key_value/key_value_service.h"
+#include "tests/simulation/key_value/key_value_worker.h"
+
+namespace ringleader::simulation {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// It is longer than the term of an offer, and the worker sometimes uses all of it.
+constexpr seconds kServiceTerm{6};
+
+bool IsDefinite(const absl::Status& status) {
+  return status.ok() || absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status) ||
+         absl::IsNotFound(status);
+}
+
+template <typename Message>
+Message Parsed(const std::string& bytes) {
+  Message message;
+  CHECK(message.ParseFromString(bytes));
+  return message;
+}
+
+uint64_t NumberIn(const std::string& text) { return text.empty() ? 0 : std::stoull(text); }
+
+}  // namespace
+
+class ServiceWorker::StreamHandler : public CallHandler {
+ public:
+  StreamHandler(Executor& executor, std::function<void(const std::string&)> take, Task ended)
+      : executor_(executor), take_(std::move(take)), ended_(std::move(ended)) {}
+
+  void OnMessage(std::string message) override {
+    executor_.Post([take = take_, bytes = std::move(message)] { take(bytes); });
+  }
+  void OnEnd(const absl::Status& /*status*/) override { executor_.Post(std::move(ended_)); }
+
+ private:
+  Executor& executor_;
+  const std::function<void(const std::string&)> take_;
+  Task ended_;
+};
+
+ServiceWorker::ServiceWorker(ClusterWorld& world, HostId host,
+                             std::function<void(const KeyValueEvent&)> record)
+    : world_(world),
+      record_(std::move(record)),
+      random_(world.simulation().random().Fork()),
+      id_(random_.Next()),
+      threads_(world.simulation(), world.options().task_time_max, "service-worker"),
+      executor_(threads_.Start("worker")),
+      network_(world.network().NewEndpoint(host, nullptr)),
+      calls_(*network_, *executor_) {
+  for (const HostId each : world.Hosts(MachineKind::kCoordinator))
+    servers_.push_back(world.machine(each).address);
+  for (const auto loop :
+       {&ServiceWorker::Increment, &ServiceWorker::CompareAndSet, &ServiceWorker::WatchCounter,
+        &ServiceWorker::WatchPair, &ServiceWorker::AwaitOffer})
+    Later(100, loop);
+}
+
+ServiceWorker::~ServiceWorker() { executor_->Stop(); }
+
+template <typename Response, typename Request>
+void ServiceWorker::Ask(const char* method, Request request,
+                        std::function<void(const absl::StatusOr<Response>&)> done) {
+  if constexpr (requires { request.call(); }) {
+    kv::v1::Call& call = *request.mutable_call();
+    if (call.id().empty()) call.set_id(absl::StrCat(random_.Next()));
+    call.set_attempt(call.attempt() + 1);
+  }
+  calls_.Call(servers_[random_.Below(servers_.size())],
+              absl::StrCat(gateway::kKeyValuePrefix, method), request.SerializeAsString(),
+              {.timeout = random_.Chance(0.1) ? milliseconds(2) : milliseconds(2000)},
+              [this, method, request, done](const absl::StatusOr<std::string>& answer) {
+                if (IsDefinite(answer.status()) && !random_.Chance(0.2))
+                  return answer.ok() ? done(Parsed<Response>(*answer)) : done(answer.status());
+                executor_->PostAfter(
+                    milliseconds(random_.Below(50)),
+                    [this, method, request, done] { Ask<Response>(method, request, done); });
+              });
+}
+
+void ServiceWorker::Listen(const char* method, const google::protobuf::MessageLite& request,
+                           std::function<void(const std::string&)> take, Task ended) {
+  const auto call = network_->Start(
+      servers_[random_.Below(servers_.size())], absl::StrCat(gateway::kKeyValuePrefix, method),
+      {.timeout = milliseconds(is_stopped_ ? 600'000 : random_.Between(1, 8000))},
+      std::make_unique<StreamHandler>(*executor_, std::move(take), std::move(ended)));
+  call->Send(request.SerializeAsString());
+  call->Finish(absl::OkStatus());
+}
+
+void ServiceWorker::Record(Kind kind, uint64_t number, std::optional<Duration> time) const {
+  record_({kind, id_, number, time.value_or(now()).count()});
+}
+
+void ServiceWorker::Later(int64_t pause_ms_max, void (ServiceWorker::*step)()) {
+  executor_->PostAfter(milliseconds(random_.Between(1, pause_ms_max)), std::bind_front(step, this));
+}
+
+bool ServiceWorker::EndsLoop() {
+  loops_ -= is_stopped_ ? 1 : 0;
+  return is_stopped_;
+}
+
+void ServiceWorker::Increment() {
+  if (EndsLoop()) return;
+  kv::v1::IncrementRequest request;
+  request.set_bucket(KeyValueWorker::kOrderedBucket);
+  request.set_key(KeyValueWorker::kSum);
+  Record(Kind::kIncrementing, 0);
+  Ask<kv::v1::IncrementResponse>("Increment", request, [this](const auto& sum) {
+    Record(sum.ok() ? Kind::kIncremented : Kind::kNotIncremented, sum.ok() ? sum->value() : 0);
+    Later(1000, &ServiceWorker::Increment);
+  });
+}
+
+// The winner of a compare-and-set must hear that it has won, however often it has asked.
+void ServiceWorker::CompareAndSet() {
+  if (EndsLoop()) return;
+  kv::v1::GetRequest get;
+  get.set_bucket(KeyValueWorker::kBucket);
+  get.set_key(KeyValueWorker::kCounter);
+  Ask<kv::v1::Value>("Get", get, [this, get](const absl::StatusOr<kv::v1::Value>& old) {
+    if (!old.ok()) return Later(500, &ServiceWorker::CompareAndSet);
+    const uint64_t next = NumberIn(old->value()) + 1;
+    kv::v1::PutRequest put;
+    put.set_bucket(get.bucket());
+    put.set_key(get.key());
+    put.set_value(absl::StrCat(next));
+    put.set_if_version(old->version());
+    Record(Kind::kTried, next);
+    Ask<kv::v1::Done>("Put", put, [this, next](const auto& written) {
+      Record(written.ok() ? Kind::kAdded : Kind::kRefused, next);
+      Later(2000, &ServiceWorker::CompareAndSet);
+    });
+  });
+}
+
+void ServiceWorker::WatchCounter() {
+  kv::v1::WatchRequest request;
+  request.set_bucket(KeyValueWorker::kBucket);
+  request.set_key(KeyValueWorker::kCounter);
+  Listen(
+      "Watch", request,
+      [this](const std::string& bytes) {
+        const uint64_t number = NumberIn(Parsed<kv::v1::WatchResponse>(bytes).state().value());
+        Record(Kind::kSawKey, number);
+        Record(Kind::kSawQuery, number);  // the history expects both kinds of every worker
+      },
+      [this] { Later(20, &ServiceWorker::WatchCounter); });
+}
+
+void ServiceWorker::WatchPair() {
+  kv::v1::WatchPrefixRequest request;
+  request.set_bucket(KeyValueWorker::kOrderedBucket);
+  request.set_prefix("pair/");
+  Listen(
+      "WatchPrefix", request,
+      [this](const std::string& bytes) {
+        const auto message = Parsed<kv::v1::WatchPrefixResponse>(bytes);
+        if (message.reset()) pair_.clear();
+        for (const kv::v1::Entry& entry : message.entries()) pair_[entry.key()] = entry.value();
+        for (const std::string& key : message.deleted()) pair_.erase(key);
+        if (message.more()) return;
+        const std::string& first = pair_[KeyValueWorker::kFirstOfPair];
+        Record(first == pair_[KeyValueWorker::kLastOfPair] ? Kind::kSawPair : Kind::kTornPair,
+               NumberIn(first));
+      },
+      [this] { Later(20, &ServiceWorker::WatchPair); });
+}
+
+void ServiceWorker::AwaitOffer() {
+  if (EndsLoop()) return;
+  kv::v1::LockRequest request;
+  request.mutable_lock()->set_name("checked");
+  request.set_term_ms(kServiceTerm / milliseconds(1));
+  if (!wait_.has_offer()) *request.mutable_place() = wait_.place();
+  wait_.clear_offer();
+  is_granted_ = false;
+  Listen(
+      "Lock", request,
+      [this](const std::string& bytes) { wait_.MergeFrom(Parsed<kv::v1::LockResponse>(bytes)); },
+      [this] {
+        // A late renewal finds the offer lost, or still wins.
+        Later(random_.Chance(0.1) ? 5000 : 2,
+              wait_.has_offer() ? &ServiceWorker::Renew : &ServiceWorker::AwaitOffer);
+      });
+}
+
+void ServiceWorker::Renew() {
+  kv::v1::RenewRequest request;
+  *request.mutable_holding() = wait_.offer();
+  request.set_term_ms(kServiceTerm / milliseconds(1));
+  Ask<kv::v1::Done>("Renew", request, [this, sent = now()](const auto& renewed) {
+    if (!renewed.ok()) return Later(200, &ServiceWorker::AwaitOffer);
+    held_until_ = sent + kServiceTerm;
+    renew_at_ = random_.Chance(0.3) ? held_until_ : sent + kServiceTerm / 3;
+    if (!std::exchange(is_granted_, true)) {
+      Record(Kind::kAcquired, wait_.token());
+      release_at_ = now() + milliseconds(random_.Between(0, random_.Chance(0.5) ? 100 : 8000));
+    }
+    Hold();
+  });
+}
+
+void ServiceWorker::Hold() {
+  if (now() < held_until_) Record(Kind::kHeld, wait_.token());
+  if (now() < std::min(held_until_, release_at_))
+    return Later(50, now() < renew_at_ ? &ServiceWorker::Hold : &ServiceWorker::Renew);
+  kv::v1::UnlockRequest request;
+  *request.mutable_holding() = wait_.offer();
+  request.set_remove(random_.Chance(0.3));
+  Ask<kv::v1::Done>("Unlock", request,
+                    [this](const auto&) { Later(500, &ServiceWorker::AwaitOffer); });
+}
+
+}  // namespace ringleader::simulation
