@@ -75,13 +75,13 @@ class ServersTest(unittest.TestCase):
                                       PATH=f"{BIN}:{os.environ['PATH']}", **variables))
 
     def test_one_process(self) -> None:
-        self.check("Calls|Fencing", variables_of(self.enterContext(OneProcess())))
+        self.check("^Test(Calls|Fencing)", variables_of(self.enterContext(OneProcess())))
 
     def test_a_secured_cluster_at_a_coordinator_a_gateway_and_the_balancer(self) -> None:
         cluster = self.enterContext(Cluster(nodes=1, partitions=2, replicas=1, secure=True))
         for address in (cluster.coordinators, Gateway(cluster, "gateway").start().grpc, start_balancer(cluster)):
             with self.subTest(address):
-                self.check("Calls|Secured", {**cluster.client_environment(), "RING_COORDINATORS": address})
+                self.check("^Test(Calls|Secured)", {**cluster.client_environment(), "RING_COORDINATORS": address})
 
 
 class InstalledTest(unittest.TestCase):
