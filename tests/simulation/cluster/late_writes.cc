@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
+#include "client/key_value_runtime.h"
 #include "common/base/status.h"
 #include "common/net/coordinator_calls.h"
 #include "ringleader/coordinator/v1/cache_clients.pb.h"
@@ -101,7 +102,7 @@ absl::Status CheckWriteAfterBlock(ClusterWorld& world, const std::string& table)
     return is_leased ? absl::OkStatus() : absl::UnavailableError("a reader gets no lease");
   }));
   cache::v1::Block block;
-  block.set_client(holder.name());
+  block.set_client(key_value::Runtime::Of(holder).value()->name());
   block.set_seconds(600);
   RETURN_IF_ERROR(AwaitSuccess(simulation, std::chrono::minutes(1), [&] {
     return world.administration()
