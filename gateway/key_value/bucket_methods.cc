@@ -37,6 +37,16 @@ void SetValue(std::optional<BucketEntry> entry, kv::v1::Value& value) {
   value.set_version(entry->version.number());
 }
 
+void ReplyWithValues(const CallPointer& call, std::vector<BucketHandle::Found> all) {
+  call->shard().EndBatch(all.size());
+  kv::v1::BatchGetResponse response;
+  for (BucketHandle::Found& found : all) {
+    if (!found.ok()) return call->Finish(found.status());
+    SetValue(*std::move(found), *response.add_values());
+  }
+  call->Reply(response);
+}
+
 absl::StatusOr<BucketTransaction> TransactionOf(ServedCall& call, const BucketHandle& bucket,
                                                 const kv::v1::CommitRequest& request) {
   BucketTransaction transaction = bucket.NewTransaction();
@@ -114,15 +124,10 @@ void Serve(const CallPointer& call, kv::v1::BatchGetRequest request) {
   if (const absl::Status valid = CheckBatchSize(request.keys_size()); !valid.ok())
     return call->Finish(valid);
   InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& get) {
-    bucket.BatchGetAsync({get.keys().begin(), get.keys().end()})
-        .OnReady([call](std::vector<BucketHandle::Found> all) {
-          kv::v1::BatchGetResponse response;
-          for (BucketHandle::Found& found : all) {
-            if (!found.ok()) return call->Finish(found.status());
-            SetValue(*std::move(found), *response.add_values());
-          }
-          call->Reply(response);
-        });
+    std::vector<std::string> keys(get.keys().begin(), get.keys().end());
+    call->shard().BeginBatch(get.keys_size(), [call, bucket, wanted = std::move(keys)] {
+      bucket.BatchGetAsync(wanted).OnReady(std::bind_front(&ReplyWithValues, call));
+    });
   });
 }
 
@@ -192,7 +197,13 @@ void Serve(const CallPointer& call, kv::v1::CommitRequest request) {
   InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& commit) {
     const absl::StatusOr<BucketTransaction> transaction = TransactionOf(*call, bucket, commit);
     if (!transaction.ok()) return call->Finish(transaction.status());
-    transaction->CommitAsync().OnReady(call->Finisher());
+    transaction->CommitAsync().OnReady(
+        [call, name = bucket.name(), has_locks = !commit.locks().empty()](absl::Status status) {
+          if (has_locks && KindOf(status) == ErrorKind::kTableNotFound &&
+              call->runtime().router().map().FindTable(name) != nullptr)
+            status = absl::FailedPreconditionError("the table of a lock does not exist");
+          call->Finish(status);
+        });
   });
 }
 

@@ -7,6 +7,8 @@
 namespace ringleader::gateway {
 namespace {
 
+constexpr size_t kBatchedKeysMax = 200;
+
 data::v1::Response ShardHasClosed() { return UnavailableResponse(0, "The server is stopping."); }
 
 }  // namespace
@@ -48,6 +50,25 @@ void KeyValueShard::Execute(data::v1::Request request, client::ResponseCallback 
     unanswered_.extract(number).mapped()(std::move(response));
   };
   path_.Execute(std::move(request), std::move(answer));
+}
+
+void KeyValueShard::BeginBatch(size_t keys, Task start) {
+  batches_.emplace_back(keys, std::move(start));
+  StartBatches();
+}
+
+void KeyValueShard::EndBatch(size_t keys) {
+  batched_keys_ -= keys;
+  if (!batches_.empty()) Post([this] { StartBatches(); });
+}
+
+void KeyValueShard::StartBatches() {
+  while (!batches_.empty() && batched_keys_ + batches_.front().first <= kBatchedKeysMax) {
+    auto [keys, start] = std::move(batches_.front());
+    batches_.pop_front();
+    batched_keys_ += keys;
+    start();
+  }
 }
 
 }  // namespace ringleader::gateway

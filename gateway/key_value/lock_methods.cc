@@ -14,6 +14,8 @@ namespace {
 using key_value::LockHolding;
 using key_value::LockQueue;
 
+constexpr Duration kAcceptanceWait = std::chrono::seconds(1);
+
 std::chrono::milliseconds TermOfLock(int64_t term_ms) {
   return term_ms == 0 ? LockOptions().term : std::chrono::milliseconds(term_ms);
 }
@@ -45,6 +47,22 @@ auto ReportWaiting(const CallPointer& call, data::v1::Request read) {
   };
 }
 
+bool IsUnaccepted(const absl::StatusOr<key_value::TimedItem>& read, uint64_t holder) {
+  if (!read.ok() || read->snapshot.items.empty()) return false;
+  const auto lock = FromItem<key_value::LockRecord>(read->snapshot.items.front());
+  return lock.ok() && lock->holder == holder && lock->renewed_ms == lock->since_ms &&
+         lock->term_ms == key_value::kLockTermMin.count();
+}
+
+void CheckAcceptance(const CallPointer& call, const LockHolding& offer) {
+  const LockWaiters::Lock lock(offer.table.name(), offer.name);
+  if (!call->shard().lock_waiters().Has(lock)) return;
+  key_value::ReadTimedItem(call->runtime(), offer.table, offer.name)
+      .OnReady([call, lock, holder = offer.holder](const auto& read) {
+        if (IsUnaccepted(read, holder)) call->shard().lock_waiters().EndAll(lock);
+      });
+}
+
 // An offer that the client cannot get is freed, so that the next waiter need not wait for it.
 void SendOffer(const CallPointer& call, LockHolding holding,
                const absl::StatusOr<key_value::LockOffer>& offer) {
@@ -54,8 +72,11 @@ void SendOffer(const CallPointer& call, LockHolding holding,
   response.mutable_offer()->set_holder(holding.holder = offer->holder);
   response.mutable_offer()->mutable_lock()->set_name(holding.name);
   response.mutable_offer()->mutable_lock()->set_table(holding.table.name());
-  if (call->Send(response)) return call->Finish(absl::OkStatus());
-  holding.Free(call->runtime(), LockHolding::Removal::kNone, {}, [call](const auto&) {});
+  if (!call->Send(response))
+    return holding.Free(call->runtime(), LockHolding::Removal::kNone, {}, [call](const auto&) {});
+  call->Finish(absl::OkStatus());
+  call->runtime().executor().PostAfter(kAcceptanceWait,
+                                       [call, holding] { CheckAcceptance(call, holding); });
 }
 
 void WaitForLock(const CallPointer& call, const kv::v1::LockRequest& request,
@@ -63,7 +84,15 @@ void WaitForLock(const CallPointer& call, const kv::v1::LockRequest& request,
   if (call->has_ended()) return;
   const std::string& name = request.lock().name();
   std::stop_source stop;
-  call->Follow([stop]() mutable { stop.request_stop(); });
+  LockWaiters& waiters = call->shard().lock_waiters();
+  const LockWaiters::Lock lock(table.name(), name);
+  const uint64_t number = waiters.Add(lock, [call] {
+    call->Finish(absl::UnavailableError("Call again with the last place, to keep waiting."));
+  });
+  call->Follow([stop, &waiters, lock, number]() mutable {
+    waiters.Remove(lock, number);
+    stop.request_stop();
+  });
   LockOptions options{
       .term = key_value::kLockTermMin, .stop = stop.get_token(), .value = request.value()};
   if (request.has_wait_ms()) options.wait_max = std::chrono::milliseconds(request.wait_ms());

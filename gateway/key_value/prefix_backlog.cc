@@ -3,7 +3,7 @@
 namespace ringleader::gateway {
 namespace {
 
-constexpr size_t kPrefixMessageBytes = 1 << 20;
+constexpr size_t kPrefixMessageBytes = 128 << 10;
 constexpr size_t kBesideSentKeyBytes = 16;
 constexpr size_t kSpareChangedKeys = 1024;
 

@@ -18,7 +18,7 @@ class PrefixBacklog {
   // Must be called after each commit of the state.
   void Add(const key_value::PrefixState& state);
   bool empty() const { return !unsent_from_.has_value() && changed_.empty(); }
-  // Returns the next message, of up to about 1 MiB.
+  // Returns the next message, which ends with the first key beyond 128 KiB.
   kv::v1::WatchPrefixResponse Take(const key_value::PrefixState& state);
 
  private:

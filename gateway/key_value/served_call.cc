@@ -63,6 +63,7 @@ ServedCall::ServedCall(Start start, KeyValueShard& shard)
 ServedCall::~ServedCall() {
   if (start_.is_stream) --start_.totals->streams;
   start_.totals->held_bytes -= held_bytes_;
+  start_.totals->unread_bytes -= unread_bytes_;
 }
 
 void ServedCall::Hold(uint64_t bytes) {
@@ -136,9 +137,16 @@ void ServedCall::Count(absl::StatusCode code) {
 
 bool ServedCall::Send(const google::protobuf::MessageLite& message) {
   if (has_ended_) return false;
+  std::string bytes = message.SerializeAsString();
+  if (bytes.size() > kBesideCallBytes && start_.totals->unread_bytes > HeldBytesMax() / 4) {
+    End(absl::ResourceExhaustedError("Too many messages of watches wait to be read."));
+    return false;
+  }
+  start_.totals->unread_bytes += bytes.size();
+  unread_bytes_ += bytes.size();
   last_sent_ = runtime().clock().Now();
   Count(absl::StatusCode::kOk);
-  if (start_.call->Send(message.SerializeAsString())) return true;
+  if (start_.call->Send(std::move(bytes))) return true;
   End(absl::UnavailableError("The client does not read its stream."));
   return false;
 }
@@ -173,6 +181,7 @@ void ServedCall::RunOnEnd() {
 }
 
 void ServedCall::NoteSendIdle() {
+  start_.totals->unread_bytes -= unread_bytes_.exchange(0);
   if (!wants_idle_.exchange(false)) return;
   shard_.Post([self = shared_from_this()] {
     if (self->on_idle_) self->on_idle_();

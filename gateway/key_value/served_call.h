@@ -25,6 +25,7 @@ struct KeyValueTotals {
   RequestMetrics metrics;
   std::atomic<uint64_t> held_bytes = 0;  // of the unary calls that have not ended
   std::atomic<uint64_t> streams = 0;
+  std::atomic<uint64_t> unread_bytes = 0;  // of the streams
   std::atomic<bool> is_refusing = false;
 };
 
@@ -81,6 +82,7 @@ class ServedCall : public std::enable_shared_from_this<ServedCall> {
   void NoteSendIdle();
   void NoteEnd();
 
+  KeyValueShard& shard() const { return shard_; }
   Client& client() const { return *client_; }
   key_value::Runtime& runtime() const { return shard_.runtime(); }
 
@@ -98,6 +100,7 @@ class ServedCall : public std::enable_shared_from_this<ServedCall> {
   uint64_t held_bytes_ = 0;
   bool is_counted_ = false;
   bool has_ended_ = false;
+  std::atomic<uint64_t> unread_bytes_ = 0;
   std::atomic<bool> wants_idle_ = false;
   Task on_end_;
   Task on_idle_;

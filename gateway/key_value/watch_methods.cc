@@ -41,24 +41,22 @@ class WatchStream {
   ServedCall& call() const { return *call_; }
 
  private:
-  virtual absl::Status Note(const WatchedResult& result) = 0;
+  virtual void Note(const WatchedResult& result) = 0;
   virtual bool HasNews() const = 0;
-  virtual bool SendNews() = 0;
+  virtual void SendNews() = 0;
 
   // A result arrives at least each second while the cluster answers.
   void Take(const absl::StatusOr<WatchedResult>& result) {
-    const absl::Status noted = result.ok() ? Note(*result) : result.status();
-    if (!noted.ok()) return call_->Finish(noted);
-    if (HasNews()) return Flush();
+    if (!result.ok()) return call_->Finish(result.status());
+    Note(*result);
+    Flush();
     if (call_->MayContinue(read_, /*reveals=*/false) && wants_heartbeats_ &&
         call_->IsHeartbeatDue() && call_->MaySend())
       call_->Send(kv::v1::Done());
   }
 
   void Flush() {
-    while (HasNews() && call_->MaySend() && call_->MayContinue(read_, /*reveals=*/true)) {
-      if (!SendNews()) return;
-    }
+    while (HasNews() && call_->MaySend() && call_->MayContinue(read_, /*reveals=*/true)) SendNews();
   }
 
   const CallPointer call_;
@@ -76,16 +74,16 @@ class ItemStream final : public WatchStream {
       : WatchStream(std::move(call), std::move(read), wants_heartbeats), convert_(convert) {}
 
  private:
-  absl::Status Note(const WatchedResult& result) override {
-    if (std::exchange(seen_, result.snapshot) == result.snapshot) return absl::OkStatus();
-    ASSIGN_OR_RETURN(unsent_, convert_(*seen_));
-    if (IdentityOf(*unsent_) == sent_) unsent_.reset();
-    return absl::OkStatus();
+  void Note(const WatchedResult& result) override {
+    if (std::exchange(seen_, result.snapshot) != result.snapshot) is_unsent_ = true;
   }
-  bool HasNews() const override { return unsent_.has_value(); }
-  bool SendNews() override {
-    sent_ = IdentityOf(*unsent_);
-    return call().Send(*std::exchange(unsent_, std::nullopt));
+  bool HasNews() const override { return is_unsent_; }
+  void SendNews() override {
+    is_unsent_ = false;
+    const absl::StatusOr<Response> response = convert_(*seen_);
+    if (!response.ok()) return call().Finish(response.status());
+    if (std::exchange(sent_, IdentityOf(*response)) != IdentityOf(*response))
+      call().Send(*response);
   }
 
   static uint64_t IdentityOf(const Response& response) {
@@ -98,7 +96,7 @@ class ItemStream final : public WatchStream {
 
   const Convert convert_;
   std::shared_ptr<const Snapshot> seen_;
-  std::optional<Response> unsent_;
+  bool is_unsent_ = false;
   std::optional<uint64_t> sent_;
 };
 
@@ -107,13 +105,12 @@ class PrefixStream final : public WatchStream {
   using WatchStream::WatchStream;
 
  private:
-  absl::Status Note(const WatchedResult& result) override {
+  void Note(const WatchedResult& result) override {
     state_ = result.prefix;
     backlog_.Add(*state_);
-    return absl::OkStatus();
   }
   bool HasNews() const override { return state_ != nullptr && !backlog_.empty(); }
-  bool SendNews() override { return call().Send(backlog_.Take(*state_)); }
+  void SendNews() override { call().Send(backlog_.Take(*state_)); }
 
   const key_value::PrefixState* state_ = nullptr;
   PrefixBacklog backlog_;
