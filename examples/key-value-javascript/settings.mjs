@@ -1,6 +1,7 @@
 // Puts, gets and watches a key, and takes a lock, with stubs that are generated from kv.proto at the start.
 // It uses one server of an open cluster. kv.proto says how to retry at another one.
 import { randomUUID } from "node:crypto";
+import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import grpc from "@grpc/grpc-js";
@@ -30,8 +31,17 @@ watch.cancel();
 // The last message of Lock is an offer, and Renew accepts it. The lock is then held for `termMs` from the sending of
 // that Renew, so longer work must renew it after each third of the term.
 const termMs = 30_000;
-let last;
-for await (last of kv.lock({ lock: { name: "nightly" }, client: "settings.mjs", termMs }));
+let last = {};
+while (!last.offer) {
+  try {
+    const request = { lock: { name: "nightly" }, client: "settings.mjs", termMs, place: last.place };
+    for await (const message of kv.lock(request)) last = { ...last, ...message };
+  } catch (error) {
+    // The server also ends a wait to find out whether its client is alive. The next call keeps the place.
+    if (error.code !== grpc.status.UNAVAILABLE) throw error;
+    await setTimeout(100);
+  }
+}
 const holding = last.offer;
 await call("renew", { holding, termMs });
 try {

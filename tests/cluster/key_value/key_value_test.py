@@ -7,6 +7,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 import unittest
 from pathlib import Path
 from typing import Any
@@ -154,22 +155,46 @@ class CommandsTest(unittest.TestCase):
         holder.terminate()
         self.assertEqual(lines.stdout.readline(), b"\n")
 
+    def test_a_kept_key_lives_as_long_as_its_command(self) -> None:
+        def keep(key: str, term_s: int) -> subprocess.Popen[bytes]:
+            keeper = self.start("kv", "keep", "kept", key, "here", "--term-s", str(term_s))
+            self.assertTrue(f"put\t{key}\there\n".encode() in watch.stdout)
+            return keeper
+
+        self.ringctl("kv", "create", "kept", "--ordered")
+        watch = self.start("kv", "watch", "kept", "", "--prefix")
+        ended, killed, replaced = keep("ended", 3600), keep("killed", 4), keep("replaced", 3)
+        time.sleep(7)
+        self.assertEqual(self.ringctl("kv", "get", "kept", "killed"), b"here")
+        ended.terminate()
+        self.assertEqual(ended.wait(WAIT_S), -signal.SIGTERM)
+        self.ringctl("kv", "get", "kept", "ended", code=3)
+        self.ringctl("kv", "put", "kept", "replaced", "other")
+        self.assertEqual(replaced.wait(WAIT_S), 1)
+        killed.kill()
+        self.assertTrue(b"delete\tkilled\n" in watch.stdout)
+        self.assertEqual(self.ringctl("kv", "entries", "kept"), b"replaced\tother\n")
+
     def test_a_signal_ends_a_watch_and_releases_its_lease(self) -> None:
         def stalls() -> float:
             return self.cluster.metric("node-0", 'ringleader_cache_write_stall_seconds_count{cause="holder"')
+
+        def is_released(words: tuple[str, ...], number: int, write: tuple[str, ...]) -> bool:
+            watch = self.start(*words)
+            watch.stdout.readline()
+            before = stalls()
+            watch.send_signal(number)
+            self.assertEqual(watch.wait(WAIT_S), -number)
+            self.ringctl(*write)
+            return stalls() == before
 
         self.ringctl("kv", "put", "left", "a", "1", "--ordered")
         put = ("kv", "put", "left", "a", "2")
         for words, write in ((("kv", "watch", "left", "a"), put), (("kv", "watch", "left", "a", "--prefix"), put),
                              (("locks", "watch", "left"), ("lock", "left", "true"))):
+            # A client waits only half a second for the release, so a busy machine may need another attempt.
             for number in (signal.SIGTERM, signal.SIGINT):
-                watch = self.start(*words)
-                watch.stdout.readline()
-                before = stalls()
-                watch.send_signal(number)
-                self.assertEqual(watch.wait(WAIT_S), -number)
-                self.ringctl(*write)
-                self.assertEqual(stalls(), before, words)
+                self.assertTrue(any(is_released(words, number, write) for _ in range(3)), words)
 
     def test_the_registry_lists_the_live_services(self) -> None:
         web = self.start("web", "10.0.0.1:80", program="example-registry")

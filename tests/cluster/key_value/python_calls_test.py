@@ -210,6 +210,37 @@ class LockTest(CallsTest):
         self.assertNotIn("Item", server.call("GetItem", TableName="elections", Key={"name": {"S": "leader"}},
                                              ConsistentRead=True))
 
+    def test_paused_waiters_do_not_each_get_an_offer(self):
+        program = """
+            import ringleader, sys, threading
+            kv = ringleader.connect(sys.argv[1])
+            for _ in range(8):
+                threading.Thread(target=lambda: kv.lock("paused", value="paused")).start()
+            print("ready")
+            """
+
+        def await_waiters(count):
+            until(lambda: server.ringctl("locks", "show", "paused").stdout.count("waiter") == count)
+
+        lock, holders, values = kv.lock("paused"), kv.watch_lock("paused"), []
+        paused = spawn(self, program, server.printed["gRPC"])
+        await_waiters(8)
+        paused.send_signal(signal.SIGSTOP)
+        with ThreadPoolExecutor() as pool:
+            live = pool.submit(kv.lock, "paused", value="live", wait=WAIT_S)
+            await_waiters(9)
+            lock.release()
+            state_where(holders, lambda holder: holder and (values.append(holder.value) or holder.value == b"live"))
+            live.result().release()
+        self.assertLess(values.count(b"paused"), 4)
+
+    def test_a_lock_whose_table_is_gone_fences_a_commit(self):
+        with self.assertRaises(LostError), kv.lock("job", table="deleted") as lock:
+            server.call("UpdateTable", TableName="deleted", DeletionProtectionEnabled=False)
+            server.call("DeleteTable", TableName="deleted")
+            self.assertRaises(ConditionFailedError, self.bucket.transaction().if_held(lock).put("k", "v").commit)
+        self.assertIsNone(self.bucket.get("k"))
+
     def test_a_broken_lock_fences_boto3_and_a_commit_and_is_reported(self):
         db, losses, name = server.client(), [], kv.bucket("fenced").name
 

@@ -1,5 +1,8 @@
 """Protects the examples that use kv.proto through generated stubs, in JavaScript and Java."""
 
+import os
+import signal
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -7,16 +10,34 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("", "dynamodb", "sdk_cache", "standalone")]
-from cluster import ROOT, run_tests  # noqa: E402
+from cluster import BIN, ROOT, await_true, run_tests  # noqa: E402
 from one_process import OneProcess  # noqa: E402
 from suite import install_packages  # noqa: E402
-from toolchains import LIST_LIBRARIES, java, maven, run  # noqa: E402
+from toolchains import LIST_LIBRARIES, java, maven  # noqa: E402
+
+WAIT_S = 120
 
 
 class StubsTest(unittest.TestCase):
     def check(self, *words):
         server = self.enterContext(OneProcess())
-        printed = run(*words, RING_COORDINATORS=server.printed["gRPC"])
+        environment = {**os.environ, "RING_COORDINATORS": server.printed["gRPC"]}
+
+        def start(waiters, *command):
+            process = self.enterContext(subprocess.Popen(command, cwd=ROOT, env=environment, text=True,
+                                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+            self.addCleanup(process.kill)
+            await_true(WAIT_S, lambda: "holder" in (shown := server.ringctl("locks", "show", "nightly").stdout)
+                       and shown.count("waiter") == waiters, lambda: f"{command} has not reached the lock")
+            return process
+
+        # The example must call again after the server has noticed the paused waiter before it.
+        holder = start(0, f"{BIN}/ringctl", "lock", "nightly", "cat")
+        start(1, *words).send_signal(signal.SIGSTOP)
+        example = start(2, *words)
+        holder.communicate(timeout=WAIT_S)
+        printed = example.communicate(timeout=WAIT_S)[0]
+        self.assertEqual(example.returncode, 0)
         self.assertRegex(printed, r"^got dark\nwatched dark\nwatched light\nlocked with the token [1-9]\d*\n$")
         self.assertEqual(server.ringctl("kv", "get", "settings", "report").stdout.strip(), "done")
         lock = server.call("GetItem", TableName="ringleader-locks", Key={"name": {"S": "nightly"}}, ConsistentRead=True)

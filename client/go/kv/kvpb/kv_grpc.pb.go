@@ -91,7 +91,8 @@ type KeyValueClient interface {
 	// Needs an ordered bucket, and a prefix of up to 32 MiB.
 	WatchPrefix(ctx context.Context, in *WatchPrefixRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchPrefixResponse], error)
 	// Waits in the queue of a lock, and sends a message each second. The last message is an offer, which Renew must
-	// accept within 3 seconds. Fails with FAILED_PRECONDITION after `wait_ms`.
+	// accept within 3 seconds. Fails with FAILED_PRECONDITION after `wait_ms`. When another waiter seems dead, the stream
+	// ends with UNAVAILABLE; call again with the last place.
 	Lock(ctx context.Context, in *LockRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[LockResponse], error)
 	// The caller holds the lock for `term_ms` from the moment at which it sent its last successful Renew, and never
 	// longer. Call it after each third of the term. Fails with FAILED_PRECONDITION if the lock or the offer is lost.
@@ -358,7 +359,8 @@ type KeyValueServer interface {
 	// Needs an ordered bucket, and a prefix of up to 32 MiB.
 	WatchPrefix(*WatchPrefixRequest, grpc.ServerStreamingServer[WatchPrefixResponse]) error
 	// Waits in the queue of a lock, and sends a message each second. The last message is an offer, which Renew must
-	// accept within 3 seconds. Fails with FAILED_PRECONDITION after `wait_ms`.
+	// accept within 3 seconds. Fails with FAILED_PRECONDITION after `wait_ms`. When another waiter seems dead, the stream
+	// ends with UNAVAILABLE; call again with the last place.
 	Lock(*LockRequest, grpc.ServerStreamingServer[LockResponse]) error
 	// The caller holds the lock for `term_ms` from the moment at which it sent its last successful Renew, and never
 	// longer. Call it after each third of the term. Fails with FAILED_PRECONDITION if the lock or the offer is lost.

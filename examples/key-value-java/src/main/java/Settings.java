@@ -3,6 +3,8 @@ import io.grpc.Context;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import ringleader.kv.v1.Call;
@@ -84,15 +86,34 @@ public final class Settings {
     }
   }
 
+  private LockResponse awaitOffer() throws InterruptedException {
+    var request = LockRequest.newBuilder().setLock(LockName.newBuilder().setName("nightly"))
+        .setClient("Settings.java").setTermMs(TERM_MS);
+    while (true) {
+      try {
+        for (var queue = streams.lock(request.build()); queue.hasNext();) {
+          LockResponse message = queue.next();
+          if (message.hasOffer()) {
+            return message;
+          }
+          if (message.hasPlace()) {
+            request.setPlace(message.getPlace());
+          }
+        }
+      } catch (StatusRuntimeException error) {
+        // The server also ends a wait to find out whether its client is alive. The next call keeps the place.
+        if (error.getStatus().getCode() != Status.Code.UNAVAILABLE) {
+          throw error;
+        }
+        Thread.sleep(100);
+      }
+    }
+  }
+
   // The last message of Lock is an offer, and Renew accepts it. The lock is then held for the term from the sending of
   // that Renew, so longer work must renew it after each third of the term.
-  private void lock() {
-    var queue = streams.lock(LockRequest.newBuilder().setLock(LockName.newBuilder().setName("nightly"))
-        .setClient("Settings.java").setTermMs(TERM_MS).build());
-    LockResponse last = queue.next();
-    while (queue.hasNext()) {
-      last = queue.next();
-    }
+  private void lock() throws InterruptedException {
+    LockResponse last = awaitOffer();
     kv().renew(RenewRequest.newBuilder().setHolding(last.getOffer()).setTermMs(TERM_MS).build());
     try {
       // The commit fails if another client has taken the lock over.
