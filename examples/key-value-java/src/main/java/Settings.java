@@ -36,6 +36,7 @@ public final class Settings {
     streams = KeyValueGrpc.newBlockingStub(channel);
   }
 
+  /** Calls the first address of RING_COORDINATORS. */
   public static void main(String[] arguments) throws InterruptedException {
     String address = System.getenv().getOrDefault("RING_COORDINATORS", "127.0.0.1:7000").split(",")[0];
     ManagedChannel channel = Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build();
