@@ -24,6 +24,9 @@ ringleader_program(raise-format
   SOURCES programs/raise_format.cc
   DEPS ringleader::node)
 
+# replay-metadata: the states that a coordinator's log leads through.
+ringleader_program(replay-metadata SOURCES programs/replay_metadata.cc DEPS ringleader::coordinator)
+
 # disk_faults: preloaded into a process to make its disk fail.
 add_library(disk_faults SHARED programs/disk_faults.cc)
 # fast_clock: preloaded to make its clocks exceed the drift bound.
@@ -57,5 +60,5 @@ add_dependencies(cluster_programs ring-node ring-coordinator ring-gateway ringle
 # Those, and the remaining programs and libraries that tests of real processes use.
 add_custom_target(cluster_tests)
 add_dependencies(cluster_tests cluster_programs ring-bench volume-client forked-client table-client raise-format
-  fleet-client board_library board_addon
+  replay-metadata fleet-client board_library board_addon
   key-value-client key-value-worker example-worker example-registry)
