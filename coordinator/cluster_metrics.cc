@@ -299,6 +299,8 @@ std::vector<std::string> Coordinator::Missing() const {
   }
   if (!store_->suspension().empty())
     missing.push_back(absl::StrCat("It does not serve, because ", store_->suspension(), "."));
+  if (store_->is_outdated())
+    missing.push_back(absl::StrCat("It does not serve, because ", OutdatedReason(*store_), "."));
   if (!store_->is_settled())
     missing.push_back(absl::StrCat("It does not serve, because ", UnsettledReason(members()), "."));
   if (progress.out_of_space) missing.push_back("The disk is full.");

@@ -104,7 +104,7 @@ v1::ProcessState Coordinator::DescribeProcess() const {
 
 void Coordinator::OpenControl() {
   control_ = seams_.threads.Start("control");
-  store_ = std::make_unique<MetadataStore>(*control_);
+  store_ = std::make_unique<MetadataStore>(*control_, options_.versions.oldest);
   client_ = std::make_unique<UnaryClient>(seams_.network, *control_);
   FormationOptions formation;
   formation.addresses = options_.addresses;
@@ -141,6 +141,7 @@ void Coordinator::OpenControl() {
   sizes_ = std::make_unique<SizeChanges>(*director_, *formation_, options_.is_temporary);
   lost_ = std::make_unique<LostMetadata>(*director_, *formation_, seams_.clock, director.copy_keys,
                                          options_.balancer.alive_timeout / 2);
+  opening_ = std::make_unique<Opening>(*director_, seams_.clock);
   relocation_ = std::make_unique<Relocation>(
       *director_, *formation_, seams_.clock,
       options_.directory_id.empty() ? options_.directory : options_.directory_id,
@@ -349,14 +350,6 @@ void Coordinator::Tick() {
       found != damaged.end() && absl::IsFailedPrecondition(found->second)) {
     return Fail(found->second);
   }
-  // What leads has applied everything.
-  if (store_->leads() && store_->metadata().formed() &&
-      store_->metadata().cluster_version() < options_.versions.oldest) {
-    return Fail(absl::FailedPreconditionError(
-        absl::StrCat("the cluster is at version ", store_->metadata().cluster_version(),
-                     ", and this build runs ", options_.versions.Text(),
-                     ": it has to be raised by an older build first")));
-  }
   // A leader that does not know yet that this coordinator lost its data talks to its old replica,
   // which stands in the new one's place: it has to go.
   const auto replica = store_->replica();
@@ -364,6 +357,7 @@ void Coordinator::Tick() {
     runtime_->DestroyReplica(kMetadataGroup, replica->id(), [](const absl::Status&) {});
   }
   relocation_->Maintain();
+  opening_->Maintain();
   if (const absl::Status member = FollowMembers(); !member.ok()) return Fail(member);
   FoundCluster();
   WarnOfUnusedOptions();
@@ -374,8 +368,8 @@ void Coordinator::Tick() {
   // Followers ask too. They learn the verdict, a detour to the leader, and whether they were
   // removed or a recovery has given them up.
   const bool asks = !store_->leads() || store_->metadata().formed();
-  const bool seeks_peer =
-      !store_->is_settled() || (director_->IsStale() && director_->DetourAddress().empty());
+  const bool seeks_peer = !store_->is_settled() || store_->is_outdated() ||
+                          (director_->IsStale() && director_->DetourAddress().empty());
   if (ticks_ % kPingTicks == 0) gateway_service_->FollowLeader();
   if (ticks_++ % (seeks_peer ? kDetourPingTicks : kPingTicks) == 0 && asks) PingCoordinators();
   control_->PostAfter(kTickPeriod, [this] { Tick(); });
@@ -452,6 +446,7 @@ void Coordinator::Pinged(const v1::HelloResponse& said) {
                      options_.directory, " to rejoin the cluster")));
   }
   if (said.coordinator() == 0 || said.coordinator() > kMembersMax) return;
+  if (const absl::Status peer = opening_->CheckPeer(said); !peer.ok()) return Fail(peer);
   relocation_->Heard(said);
   std::string missing = absl::StrJoin(said.missing(), " ");
   if (said.incarnation() == identity().incarnation()) {

@@ -22,6 +22,7 @@
 #include "coordinator/bootstrap/formation.h"
 #include "coordinator/borrowed_metadata.h"
 #include "coordinator/control/director.h"
+#include "coordinator/control/opening.h"
 #include "coordinator/control/relocation.h"
 #include "coordinator/metadata/metadata_scrub.h"
 #include "coordinator/metadata/metadata_store.h"
@@ -160,6 +161,7 @@ class Coordinator {
   std::unique_ptr<SizeChanges> sizes_;
   std::unique_ptr<LostMetadata> lost_;
   std::unique_ptr<Relocation> relocation_;
+  std::unique_ptr<Opening> opening_;
   std::unique_ptr<replication::StateMachineFactory> factory_;
   std::unique_ptr<replication::Runtime> runtime_;
   std::unique_ptr<MetadataScrub> scrub_;

@@ -93,7 +93,8 @@ struct JobHost::Link : std::enable_shared_from_this<Link> {
       return call->Finish(absl::InvalidArgumentError("the assignments are not for this cluster"));
     }
     MutexLock lock(mutex);
-    if (runner == nullptr) return call->Finish(jobs::Waits::Stopping());
+    if (runner == nullptr || own->store().is_outdated())
+      return call->Finish(jobs::Waits::Stopping());
     runner->Assign(std::move(request), [call](const auto& response) {
       if (response.ok()) call->Send(response->SerializeAsString());
       call->Finish(response.status());

@@ -24,12 +24,13 @@ constexpr const char* kReportMethod = "/ringleader.coordinator.v1.Gateways/Repor
 constexpr Duration kReportTimeout = std::chrono::milliseconds(1500);
 constexpr Duration kFirstReportsPeriod = std::chrono::milliseconds(250);
 constexpr uint64_t kFirstReports = 8;
+// A coordinator of the last release sends old maps for a moment, while it replays its log.
+constexpr int kOldMapsMax = 5;
 static_assert(kReportTimeout < ClusterLink::kReportPeriod);
 
-// Older builds know neither the role of a gateway nor its reports.
 DataDoorOptions DoorOptionsOf(const LinkOptions& options) {
   DataDoorOptions door = options.data;
-  door.versions = {.oldest = feature::kGateways.version, .newest = BuildVersions().newest};
+  door.versions = BuildVersions();
   door.probes_links = true;
   door.coordinators = options.coordinators;
   return door;
@@ -88,6 +89,8 @@ void ClusterLink::TakeMap(const absl::StatusOr<meta::MapUpdate>& update) {
     // The workers get exactly the updates that the link's own map has accepted.
     return door_.ApplyMap(*update, [] { CHECK(false) << "a worker refused an update of the map"; });
   }
+  if (absl::IsOutOfRange(update.status()) && ++old_maps_ == kOldMapsMax)
+    return options_.on_fatal(absl::FailedPreconditionError(update.status().message()));
   if (!absl::IsFailedPrecondition(update.status()) || map_.map().formation() == 0) return;
   if (std::exchange(has_left_, true)) return;
   options_.on_fatal(absl::FailedPreconditionError(absl::StrCat(

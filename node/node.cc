@@ -168,7 +168,9 @@ absl::Status Node::Open() {
                          .reads = &reads_});
   flusher_ = seams_.threads.Start("flush");
   reclaimer_ = seams_.threads.Start("reclaim");
-  if (identity_.node != 0) RETURN_IF_ERROR(OpenRuntime());
+  // Raft's transport carries no version, so older data stays closed until a registration shows that
+  // no peer runs an older release (coordinator/control/opening.h).
+  if (identity_.node != 0 && version >= options_.versions.oldest) RETURN_IF_ERROR(OpenRuntime());
   executor_->Post([this] {
     agent_ = std::make_unique<Agent>(seams_.network, executor_, options_.agent, MakeHost());
   });

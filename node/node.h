@@ -136,6 +136,9 @@ class Node {
   Node(const NodeOptions& options, const replication::RuntimeSeams& seams, Random random);
   absl::Status Open();
   absl::Status OpenRuntime();
+  // Opens the runtime that Open has left closed, once the cluster has a version that this build
+  // runs.
+  absl::Status OpenOlderData();
   void OpenCacheService(CacheService::FindReplica find);
   PartitionPlace PlaceOfPartitions();
   AgentHost MakeHost();

@@ -192,7 +192,13 @@ std::vector<std::string> Node::Missing() const {
     missing.push_back(
         absl::StrCat("The coordinators (", coordinators, ") refuse it: ", agent_->refused(), "."));
   }
-  if (identity_.node == 0 || runtime_ == nullptr) {
+  if (identity_.node != 0 && runtime_ == nullptr) {
+    missing.push_back(absl::StrCat(
+        "The node opens its data once the coordinators (", coordinators,
+        ") confirm the cluster version. `ringctl health` names the servers that they wait for."));
+    return missing;
+  }
+  if (runtime_ == nullptr) {
     missing.push_back(absl::StrCat(
         "The node is in no cluster yet: no coordinator has registered it (", coordinators, ")."));
     return missing;

@@ -9,6 +9,7 @@
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "common/base/status.h"
 #include "common/encryption/encrypted_file_system.h"
 #include "common/probes/mutants.h"
 #include "common/process/features.h"
@@ -81,12 +82,25 @@ void Node::TakeClusterVersion(uint32_t version) {
   registry_.SetClusterVersion(version);
 }
 
+absl::Status Node::OpenOlderData() {
+  const uint32_t stored = registry_.cluster_version();
+  if (stored != 0 && stored < options_.versions.oldest) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the cluster version cannot be stored in ", options_.data,
+                     ". Check that the disk has room, and start the node again"));
+  }
+  RETURN_IF_ERROR(OpenRuntime());
+  guard_->BeginCheck();
+  return absl::OkStatus();
+}
+
 bool Node::Registered(const coordinator::v1::RegisterResponse& response) {
   background_.statistics.ForgetReports();
   if (identity_.node != 0) {
     if (response.node() == identity_.node && response.formation() == identity_.formation) {
       TakeClusterVersion(response.cluster_version());
-      const absl::Status checked = guard_->Registered(response.progress());
+      absl::Status checked = runtime_ == nullptr ? OpenOlderData() : absl::OkStatus();
+      if (checked.ok()) checked = guard_->Registered(response.progress());
       if (checked.ok()) {
         OpenGateIfAllowed();
       } else {

@@ -7,6 +7,7 @@
 #include "client/routing/coordinator_order.h"
 #include "common/async/backoff.h"
 #include "common/base/check.h"
+#include "common/process/cluster_version.h"
 
 namespace ringleader::client {
 
@@ -97,7 +98,11 @@ void MapWatcher::AwaitSilence(uint64_t stream, Duration wait) {
 void MapWatcher::Update(uint64_t stream, const coordinator::v1::MapUpdate& update) {
   if (stream != stream_) return;
   silent_at_ = map_.Now() + kLaterSilenceMax;
-  const auto applied = map_.Apply(update);
+  // A coordinator that replays its log may send an old version after another has sent a new one.
+  const uint32_t version = std::max(update.cluster_version(), map_.map().cluster_version());
+  const bool is_old = version != 0 && version < kClusterVersionOldest;
+  const absl::StatusOr<bool> applied =
+      is_old ? absl::OutOfRangeError(OldClusterAdvice(kClusterVersionOldest)) : map_.Apply(update);
   if (applied.ok()) {
     failures_ = 0;
     wants_complete_ = false;

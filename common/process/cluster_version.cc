@@ -11,6 +11,13 @@ namespace ringleader {
 
 std::string VersionRange::Text() const { return absl::StrCat(oldest, " to ", newest); }
 
+std::string OldClusterAdvice(uint32_t oldest) {
+  return absl::StrCat("the cluster runs below version ", oldest,
+                      ", which this release does not support. ", "Either upgrade it to release 0.",
+                      oldest, ".0 and run `ringctl cluster version --raise --to ", oldest,
+                      "`, or stop all servers and then start them with this release");
+}
+
 #ifdef RINGLEADER_CLAIMED_VERSIONS
 
 VersionRange BuildVersions() {

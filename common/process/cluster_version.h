@@ -13,11 +13,14 @@ namespace ringleader {
 
 // features.h lists the features of each version. Numbers are never reused.
 inline constexpr uint32_t kClusterVersionFirst = 1;
+// The version of the last release. Older data is raised to it when it opens
+// (coordinator/control/opening.h).
+inline constexpr uint32_t kClusterVersionOldest = 11;
 inline constexpr uint32_t kClusterVersionNewest = 12;
 
 // Both included.
 struct VersionRange {
-  uint32_t oldest = kClusterVersionFirst;
+  uint32_t oldest = kClusterVersionOldest;
   uint32_t newest = kClusterVersionNewest;
 
   bool Holds(uint32_t version) const { return oldest <= version && version <= newest; }
@@ -29,6 +32,9 @@ struct VersionRange {
 // cmake/targets.cmake) claim what the environment variable RINGLEADER_CLAIMED_VERSIONS says
 // instead ("1-3"), and end at once if it makes no sense.
 VersionRange BuildVersions();
+
+// Returns the message for a process that meets a running cluster below the version `oldest`.
+std::string OldClusterAdvice(uint32_t oldest);
 
 }  // namespace ringleader
 

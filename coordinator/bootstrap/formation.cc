@@ -233,6 +233,8 @@ void Formation::Answered(uint64_t coordinator, const v1::HelloResponse& response
     FormIfAllAgree();
     return;
   }
+  if (VersionsOf(response.versions()).newest < options_.versions.oldest)
+    return failed_(absl::FailedPreconditionError(OldClusterAdvice(options_.versions.oldest)));
   if (const absl::Status status = ValidatePlan(response.plan()); !status.ok()) {
     LogError("coordinator ", coordinator - 1,
              " sent an invalid bootstrap plan: ", status.ToString());
@@ -286,7 +288,7 @@ void Formation::FoundForRestore() {
   plan.add_incarnations(identity_.identity().incarnation());
   plan.set_partitions(1);
   plan.set_replicas(kReplicasMax);
-  plan.set_cluster_version(std::min(options_.versions.newest, feature::kMetadataCopies.version));
+  plan.set_cluster_version(options_.versions.newest);  // the restore sets that of the copy
   v1::RejoinResponse place;
   place.set_coordinator(1);
   place.set_replica(1);

@@ -10,6 +10,7 @@
 #include "common/process/features.h"
 #include "coordinator/control/leader_route.h"
 #include "coordinator/control/node_reports.h"
+#include "coordinator/control/opening.h"
 #include "coordinator/health/health.h"
 #include "coordinator/health/process_checks.h"
 #include "coordinator/health/replica_lag.h"
@@ -127,7 +128,7 @@ void Director::Tick() {
   ++ticks_;
   FollowRoster();
   if (ticks_ % kVerdictTicks == 0) UpdateVerdict();
-  if (store_.leads()) {
+  if (store_.leads() && !store_.is_outdated()) {
     UpdateLags(store_.metadata(), clock_.Now(), observations_);
     Decide();
     SendCopies();
@@ -182,7 +183,7 @@ void Director::ActSoon() {
 void Director::Decide() {
   if (commands_under_way_ > 0) return;  // it would decide the same again
   const Instant now = clock_.Now();
-  if (!store_.metadata().formed() || !store_.is_settled()) return;
+  if (!store_.metadata().formed() || !store_.is_settled() || store_.is_outdated()) return;
   if (!store_.suspension().empty() && !store_.metadata().partitions().empty()) return;
   Decision decision = balancer_.Decide(store_.metadata(), observations_, now);
   size_t proposed = 0;
@@ -392,6 +393,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
     return call->Finish(absl::InvalidArgumentError("a report of too many replicas"));
   if (!store_.suspension().empty() && !store_.metadata().partitions().empty())
     return call->Finish(absl::UnavailableError(store_.suspension()));
+  if (store_.is_outdated()) return call->Finish(absl::UnavailableError(OutdatedReason(store_)));
   if (store_.metadata().FindNode(report.node()) == nullptr)
     return call->Finish(absl::NotFoundError(absl::StrCat("there is no node ", report.node())));
   Attendance& attendance = attendances_[report.node()];
@@ -487,6 +489,11 @@ v1::StatusResponse Director::DescribeHealth(bool with_round_trips) const {
   if (const auto group = store_.replica())
     AddTolerance(store_.metadata(), observations_, group->view(), health);
   if (!store_.suspension().empty()) health.add_alarms(store_.suspension());
+  if (store_.is_outdated()) {
+    health.clear_alarms();  // they would only show that no node reports
+    health.add_alarms(OutdatedReason(store_));
+    return health;
+  }
   AddUsage(store_.metadata(), observations_, statistics_, health);
   AddLags(store_.metadata(), observations_, health);
   for (std::string& warning : ClockWarnings()) health.add_warnings(std::move(warning));
@@ -526,6 +533,7 @@ void Director::Watch(uint64_t watcher, std::shared_ptr<Call> call,
     call->Finish(absl::UnavailableError("this coordinator does not know the cluster yet"));
     return;
   }
+  if (store_.is_outdated()) return call->Finish(absl::UnavailableError(OutdatedReason(store_)));
   if (request.formation() != 0 && request.formation() != metadata.plan().formation()) {
     // Coordinators without partitions may be about to recover the watcher's cluster.
     call->Finish(absl::Status(metadata.partitions().empty() ? absl::StatusCode::kUnavailable
@@ -560,7 +568,7 @@ v1::MapUpdate Director::MapSince(uint64_t version, bool takes_splits) const {
 
 void Director::TellFollower() {
   const Metadata& metadata = store_.metadata();
-  if (!follow_map_ || !metadata.formed() || !store_.is_settled()) return;
+  if (!follow_map_ || !metadata.formed() || !store_.is_settled() || store_.is_outdated()) return;
   if (metadata.version() <= followed_version_) return;
   follow_map_(MapSince(followed_version_, /*takes_splits=*/true));
   followed_version_ = metadata.version();
@@ -584,7 +592,7 @@ void Director::EndStaleWatches(const Instant& now) {
 void Director::TellWatchers() {
   const Instant now = clock_.Now();
   EndStaleWatches(now);
-  if (watchers_.empty() || !store_.is_settled()) return;
+  if (watchers_.empty() || !store_.is_settled() || store_.is_outdated()) return;
   const Metadata& metadata = store_.metadata();
   std::map<std::pair<uint64_t, bool>, std::string> updates;  // by the arguments of MapSince
   for (auto& [number, watcher] : watchers_) {

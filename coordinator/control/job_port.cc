@@ -182,7 +182,8 @@ class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<J
 
 Fence CurrentFence(const MetadataStore& store) {
   if (!store.leads() || store.metadata().partitions().empty() || !store.suspension().empty() ||
-      !store.is_settled() || store.metadata().jobs().records().contains(jobs::kMovedKey))
+      !store.is_settled() || store.is_outdated() ||
+      store.metadata().jobs().records().contains(jobs::kMovedKey))
     return {};
   return {store.leading_term() + store.metadata().fence_offset(),
           HasFeature(store.metadata().cluster_version(), feature::kJobRecords)};

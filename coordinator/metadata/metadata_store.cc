@@ -4,6 +4,7 @@
 
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
+#include "jobs/runner/record_keys.h"
 
 namespace ringleader::coordinator {
 
@@ -20,6 +21,16 @@ CommandOutcome UnknownOutcome() {
   return {.error = v1::ERROR_UNAVAILABLE,
           .message = "leadership ended; outcome unknown",
           .may_have_happened = true};
+}
+
+bool OpensOrRepairs(const v1::Command& command) {
+  const auto& records = command.change_jobs().records();
+  return command.has_register_node() || command.has_describe_coordinator() ||
+         command.has_raise_version() || command.has_set_node_state() ||
+         command.has_set_node_alive() || command.has_rejoin_coordinator() ||
+         command.has_change_roster() || command.has_recover_coordinators() ||
+         command.has_restore_metadata() ||
+         (records.size() == 1 && records[0].key() == jobs::kMovedKey);
 }
 
 }  // namespace
@@ -50,6 +61,9 @@ bool MetadataStore::follows(const Instant& now) const {
 void MetadataStore::Propose(v1::Command command, Proposed done) {
   const auto open = replica();
   if (term_ == 0 || open == nullptr) return done({v1::ERROR_NOT_LEADER, "not the metadata leader"});
+  if (is_outdated() && !OpensOrRepairs(command))
+    return done(
+        {v1::ERROR_UNAVAILABLE, "the cluster has not opened yet; `ringctl health` says why"});
   if (proposing_ + waiting_.size() >= kWaitingMax) {
     return done({v1::ERROR_UNAVAILABLE, "too many changes of the metadata wait"});
   }

@@ -29,7 +29,8 @@ class MetadataStore : public MetadataObserver {
   static constexpr size_t kWaitingMax = 4096;
 
   // The executor and what `on_leadership` uses outlive it.
-  explicit MetadataStore(Executor& control) : control_(control) {}
+  MetadataStore(Executor& control, uint32_t oldest_version)
+      : control_(control), oldest_version_(oldest_version) {}
 
   // Called on the control executor, before the replica opens. `runtime` may be set to null again.
   void Attach(replication::Runtime* runtime) { runtime_ = runtime; }
@@ -66,6 +67,14 @@ class MetadataStore : public MetadataObserver {
   bool is_settled() const { return is_settled_; }
   void set_settled(bool is_settled) { is_settled_ = is_settled; }
 
+  // Returns the oldest cluster version that this build runs.
+  uint32_t oldest_version() const { return oldest_version_; }
+  // Returns true while the cluster is below that version (control/opening.h). Propose then refuses
+  // all commands but those that open or repair it.
+  bool is_outdated() const {
+    return metadata_.formed() && metadata_.cluster_version() < oldest_version_;
+  }
+
   // The outcome when it is applied here. NOT_LEADER and UNAVAILABLE before that: an UNAVAILABLE
   // command may still be applied later.
   void Propose(v1::Command command, Proposed done);
@@ -87,6 +96,7 @@ class MetadataStore : public MetadataObserver {
   void DropWaiting();
 
   Executor& control_;
+  const uint32_t oldest_version_;
   replication::Runtime* runtime_ = nullptr;
   std::vector<std::function<void(bool)>> on_leadership_;
   std::function<void()> on_map_change_;

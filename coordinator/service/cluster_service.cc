@@ -11,6 +11,7 @@
 #include "common/net/unary_server.h"
 #include "common/process/features.h"
 #include "coordinator/control/leader_route.h"
+#include "coordinator/control/opening.h"
 #include "coordinator/control/relocation.h"
 #include "coordinator/health/node_removal.h"
 #include "coordinator/metadata/backup_methods.h"
@@ -79,6 +80,9 @@ std::optional<v1::AdminResponse> RefusalOfState(Director& director, absl::string
     return Refusal(v1::ERROR_UNAVAILABLE, "this coordinator does not serve, because " +
                                               UnsettledReason(director.members()));
   }
+  if (store.leads() && store.is_outdated() && method != "Status" && method != "RemoveNode" &&
+      method != "RemoveCoordinator")
+    return Refusal(v1::ERROR_UNAVAILABLE, OutdatedReason(store));
   const bool needs_jobs =
       IsBackupMethod(method) || IsTriggerMethod(method) || IsRegionMethod(method);
   const std::string moved = needs_jobs && store.leads() ? UnconfirmedMove(store.metadata()) : "";
@@ -503,6 +507,11 @@ void ClusterService::RemoveNode(const v1::NodeRequest& request, AdminDone done) 
   command.mutable_set_node_state()->set_to(v1::NODE_STATE_REMOVED);
   if (director_.store().leads() && node != nullptr) {
     command.mutable_set_node_state()->set_from(node->node().state());
+    if (director_.store().is_outdated()) {
+      const CommandOutcome allowed = CheckOutdatedRemoval(director_, request, clock_.Now());
+      return allowed.ok() ? ProposeAdmin(std::move(command), std::move(done))
+                          : done(Refusal(allowed.error, allowed.message));
+    }
     size_t replicas = 0;
     for (const auto& [id, record] : metadata.partitions()) {
       for (const v1::Replica& replica : record.wish()) replicas += replica.node() == request.node();

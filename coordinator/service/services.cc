@@ -10,6 +10,7 @@
 #include "common/net/unary_server.h"
 #include "common/process/features.h"
 #include "coordinator/control/leader_route.h"
+#include "coordinator/control/opening.h"
 #include "coordinator/metadata/former_addresses.h"
 #include "coordinator/metadata/server_labels.h"
 #include "coordinator/recovery/recovery.h"
@@ -193,8 +194,13 @@ void MembershipService::Register(const v1::RegisterRequest& request, const Regis
   if ((metadata.formed() && !HasFeature(metadata.cluster_version(), feature::kServerNames)) ||
       !IsServerName(request.name()))
     command.mutable_register_node()->clear_name();
+  // Every release refuses a logged registration whose range lacks the cluster's version.
+  const bool is_outdated = director_.store().is_outdated();
+  if (is_outdated && request.versions().oldest() == director_.store().oldest_version())
+    command.mutable_register_node()->mutable_versions()->set_oldest(metadata.cluster_version());
   director_.store().Propose(
-      std::move(command), [this, done, address = request.address()](const CommandOutcome& outcome) {
+      std::move(command),
+      [this, done, is_outdated, address = request.address()](const CommandOutcome& outcome) {
         director_.EndRegistration(address);
         v1::RegisterResponse response;
         response.mutable_outcome()->set_error(outcome.error);
@@ -205,11 +211,14 @@ void MembershipService::Register(const v1::RegisterRequest& request, const Regis
         response.set_removed(outcome.error == v1::ERROR_CONFLICT && outcome.id != 0);
         const v1::NodeRecord* known = director_.store().metadata().FindNode(outcome.id);
         response.set_lost(response.removed() && known != nullptr && known->lost());
-        if (outcome.ok()) {
+        if (outcome.ok()) director_.Registered(outcome.id);
+        if (outcome.ok() && is_outdated) {
+          response.mutable_outcome()->set_error(v1::ERROR_UNAVAILABLE);
+          response.mutable_outcome()->set_message(OutdatedReason(director_.store()));
+        } else if (outcome.ok()) {
           response.set_progress(director_.ProgressOf(outcome.id));
           response.set_node(outcome.id);
           response.set_formation(director_.store().metadata().plan().formation());
-          director_.Registered(outcome.id);
         }
         done(response);
       });

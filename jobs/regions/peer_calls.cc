@@ -143,6 +143,7 @@ RegionResult InviteReplica(const RegionCall& call) {
   for (const Member& member : ReplicationOf(call.request.report().table()).members()) {
     if (is_probe && IsLive(member)) CO_RETURN_IF_ERROR(CheckKnowsRegion(call, member.region()));
   }
+  if (!is_probe) CO_RETURN_IF_ERROR(CheckHasClock(call.request.report()));
   if (CheckIsMember(call).ok()) co_return AnswerWithReport(call, *call.table);
   if (call.table != nullptr) {
     co_return absl::InvalidArgumentError(
@@ -158,6 +159,7 @@ RegionResult InviteReplica(const RegionCall& call) {
 
 RegionResult ExchangeReports(const RegionCall& call) {
   CO_RETURN_IF_ERROR(CheckAddressee(call));
+  CO_RETURN_IF_ERROR(CheckHasClock(call.request.report()));
   CO_RETURN_IF_ERROR(CheckIsMember(call));
   v1::RegionResponse response = AnswerWithReport(call, *call.table);
   Replica* const replica = call.FindReplica();

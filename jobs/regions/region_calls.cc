@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/net/address.h"
+#include "jobs/regions/replica.h"
 #include "model/large_items.h"
 
 namespace ringleader::regions {
@@ -160,12 +161,7 @@ RegionResult AddReplica(const RegionCall& call) {
   *probe.mutable_report()->mutable_table()->mutable_schema()->mutable_replication() = replication;
   const absl::StatusOr<v1::RegionResponse> answer =
       co_await call.term.CallPeer("InviteReplica", std::move(probe), kProbeTimeout);
-  if (answer.ok() && answer->report().clock_us() == 0 &&
-      std::ranges::any_of(call.table->schema().indexes(), &v1::Index::has_vector)) {
-    co_return absl::InvalidArgumentError(
-        absl::StrCat("Table ", request.table(), " has a vector index, so region ", request.region(),
-                     " needs cluster version 8"));
-  }
+  if (answer.ok()) CO_RETURN_IF_ERROR(CheckHasClock(answer->report()));
   if (answer.ok()) co_return co_await call.Commit(ReplicationChange(*call.table, replication));
   co_return absl::Status(
       absl::IsUnavailable(answer.status()) ? absl::StatusCode::kUnavailable

@@ -59,6 +59,11 @@ void LogChange(const v1::Table& table, const v1::ChangeJobs& change) {
 
 }  // namespace
 
+absl::Status CheckHasClock(const v1::MemberReport& report) {
+  if (report.clock_us() != 0) return absl::OkStatus();
+  return absl::InvalidArgumentError("one of the regions is below cluster version 8; upgrade it");
+}
+
 v1::MemberReport StoredReport(const RegionTerm& term, const v1::Table& table,
                               const jobs::ClusterView& view) {
   const v1::ReplicaLinks links = term.LinksOf(table);
@@ -228,8 +233,10 @@ async::Task<> Replica::Exchange(Member member) {
   peer.told = {table_.revision(), own_.history().count()};
   const int64_t called_us = NowMicros();
   const char* const method = invites ? "InviteReplica" : "ExchangeReports";
-  const absl::StatusOr<v1::RegionResponse> answer =
+  absl::StatusOr<v1::RegionResponse> answer =
       co_await term_.CallPeer(method, std::move(request), kExchangeTimeout);
+  if (answer.ok() && !CheckHasClock(answer->report()).ok())
+    answer = CheckHasClock(answer->report());
   if (!peers_.contains(member.id())) co_return;
   peer.is_calling = false;
   if (!answer.ok() && peer.error.empty() && HasWrites(member))

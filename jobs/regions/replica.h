@@ -15,6 +15,8 @@
 
 namespace ringleader::regions {
 
+// Refuses a report without a clock. Only a region below cluster version 8 sends one.
+absl::Status CheckHasClock(const v1::MemberReport& report);
 // Returns the statements of the table's replica, which `view` has just shown.
 v1::MemberReport StoredReport(const RegionTerm& term, const v1::Table& table,
                               const jobs::ClusterView& view);

@@ -9,6 +9,7 @@
 #include "common/base/logging.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "common/process/cluster_version.h"
 #include "common/process/features.h"
 #include "common/process/server_name.h"
 
@@ -127,7 +128,9 @@ void Agent::TakeRegistration(const std::string& message) {
     if (response.lost()) host_.lost();
     if (outcome.error() == coordinator::v1::ERROR_VERSION || response.is_final()) {
       stopped_ = true;
-      refused_ = outcome.message();
+      const bool is_old = outcome.error() == coordinator::v1::ERROR_VERSION &&
+                          response.cluster_version() < kClusterVersionOldest;
+      refused_ = is_old ? OldClusterAdvice(kClusterVersionOldest) : outcome.message();
       return host_.outdated(refused_);
     }
     const std::string asked = address_;

@@ -139,6 +139,12 @@ class CacheService::SessionHandler : public CallHandler {
     const bool valid =
         client::IsCacheFrameBounded(bytes, options.frame_bytes_max, options.messages_max + 1) &&
         message.ParseFromString(bytes) && message.has_open() != std::exchange(is_open_, true);
+    // Such a client would serve stale items. After UNIMPLEMENTED it reads without its cache.
+    if (valid && message.has_open() && !message.open().takes_revocations()) {
+      return service_.End(
+          session_,
+          absl::UnimplementedError("a client before release 0.11.0 gets no leases; upgrade it"));
+    }
     if (valid && message.has_open())
       service_.sessions_.Introduce(session_, message.open(), origin_);
     if (valid && guard_ != nullptr) {

@@ -372,6 +372,7 @@ class SessionStream {
   void SendOpen() {
     cache::v1::ToNode open;
     open.mutable_open()->set_client(77);
+    open.mutable_open()->set_takes_revocations(true);
     Send(open);
   }
   void Send(const cache::v1::ToNode& frame) { handler_->OnMessage(frame.SerializeAsString()); }

@@ -38,7 +38,10 @@ class Session {
 
   void SendFills(int count) {
     cache::v1::ToNode message;
-    if (!std::exchange(has_opened_, true)) message.mutable_open()->set_client(77);
+    if (!std::exchange(has_opened_, true)) {
+      message.mutable_open()->set_client(77);
+      message.mutable_open()->set_takes_revocations(true);
+    }
     for (int i = 0; i < count; ++i) {
       cache::v1::Fill& fill = *message.add_fills();
       fill.set_number(static_cast<uint64_t>(i));
@@ -64,7 +67,10 @@ class Session {
 
   void SendRenewal() {
     cache::v1::ToNode message;
-    if (!std::exchange(has_opened_, true)) message.mutable_open()->set_client(77);
+    if (!std::exchange(has_opened_, true)) {
+      message.mutable_open()->set_client(77);
+      message.mutable_open()->set_takes_revocations(true);
+    }
     message.add_renewals()->set_partition(PartitionWorld::kGroup);
     call_->Take();
     handler_->OnSendIdle();  // it reads
