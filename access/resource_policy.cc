@@ -40,8 +40,6 @@ absl::StatusOr<std::vector<std::string>> CheckResourcePolicy(const std::string& 
                  ". Tables and streams have separate policies.");
   }
   if (caller == nullptr) return std::vector<std::string>();
-  if (parsed->used_keys().has_short_host())
-    RETURN_IF_ERROR(caller->snapshot()->catalog->CheckShortHosts());
   ASSIGN_OR_RETURN(std::vector<std::string> ids,
                    caller->snapshot()->records->IdsOfPrincipals(*parsed));
   v1::Catalog::Policy stored;

@@ -85,37 +85,6 @@ absl::StatusOr<std::vector<SearchMatch>> Client::Search(absl::string_view table,
   return awaited.Wait();
 }
 
-// These methods are not pure, so that an application's own subclasses, such as test doubles,
-// compile without them.
-absl::StatusOr<TableDescription> Client::CreateTableWithOptions(absl::string_view, const KeySchema&,
-                                                                const TableOptions&) {
-  return MakeError(ErrorKind::kInternal, "this Client does not override CreateTableWithOptions");
-}
-
-absl::StatusOr<TableDescription> Client::UpdateTable(absl::string_view, const TableUpdate&) {
-  return MakeError(ErrorKind::kInternal, "this Client does not override UpdateTable");
-}
-
-void Client::TransactWriteAsync(const std::vector<TransactionAction>&, const TransactionOptions&,
-                                Callback<TransactionResult> done) {
-  done(MakeError(ErrorKind::kInternal, "this Client does not override TransactWriteAsync"));
-}
-
-void Client::SearchAsync(absl::string_view, const SearchOptions&,
-                         Callback<std::vector<SearchMatch>> done) {
-  done(MakeError(ErrorKind::kInternal, "this Client does not override SearchAsync"));
-}
-
-void Client::TransactGetAsync(const std::vector<TransactionRead>&, std::chrono::milliseconds,
-                              Callback<std::vector<ReadResult>> done) {
-  done(MakeError(ErrorKind::kInternal, "this Client does not override TransactGetAsync"));
-}
-
-absl::StatusOr<std::unique_ptr<StreamReader>> Client::OpenStream(absl::string_view,
-                                                                 const StreamOptions&) {
-  return MakeError(ErrorKind::kInternal, "this Client does not override OpenStream");
-}
-
 std::vector<absl::StatusOr<ReadResult>> Client::BatchGet(absl::string_view table,
                                                          const std::vector<Item>& keys,
                                                          const ReadOptions& options) {

@@ -18,7 +18,6 @@
 #include "client/routing/request_sender.h"
 #include "common/base/fork_mark.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "ringleader/client.h"
 
 namespace ringleader {
@@ -134,9 +133,6 @@ class Connection : public Client {
 
   void CheckMayWait() const override;
   absl::Status CheckProcess() const;  // kUnavailable: in a child that was forked since
-  absl::Status CheckClusterVersion(const Feature& needed, absl::string_view features);
-  absl::Status CheckClusterHasIndexes();
-  absl::Status CheckClusterHasStreams();
   void Execute(data::v1::Request request, ResponseCallback done);
   void Write(data::v1::Request request, const WriteOptions& options, Callback<WriteResult> done);
   key_value::Runtime* key_value_runtime() override { return key_value_.get(); }

@@ -226,7 +226,6 @@ absl::StatusOr<std::unique_ptr<StreamReader>> Connection::OpenStream(absl::strin
   if (const absl::Status valid = model::ValidateName(table, "TableName"); !valid.ok()) {
     return MakeError(ErrorKind::kValidation, valid.message());
   }
-  RETURN_IF_ERROR(CheckClusterHasStreams());
   coordinator::v1::ListStreamsRequest request;
   request.set_table_name(std::string(table));
   ASSIGN_OR_RETURN(const auto listed,

@@ -5,7 +5,6 @@
 #include "client/connection.h"
 #include "client/table_messages.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 
 namespace ringleader::client {
 namespace {
@@ -20,24 +19,6 @@ absl::Status TableError(const absl::Status& status) {
 }
 
 }  // namespace
-
-// An older coordinator would ignore the fields that it does not know, and create a plain table.
-absl::Status Connection::CheckClusterVersion(const Feature& needed, absl::string_view features) {
-  const auto answer = Administer<meta::StatusResponse>("Status", meta::StatusRequest());
-  // Only a cluster of version 5 or later has users whom it can deny anything.
-  if (KindOf(answer.status()) == ErrorKind::kPermissionDenied) return absl::OkStatus();
-  RETURN_IF_ERROR(answer.status());
-  const absl::Status usable = RequireFeature(answer->cluster_version(), needed, features);
-  return usable.ok() ? usable : MakeError(ErrorKind::kValidation, usable.message());
-}
-
-absl::Status Connection::CheckClusterHasIndexes() {
-  return CheckClusterVersion(feature::kIndexes, "indexes, expiry and deletion protection");
-}
-
-absl::Status Connection::CheckClusterHasStreams() {
-  return CheckClusterVersion(feature::kStreams, "streams");
-}
 
 absl::StatusOr<TableDescription> Connection::CreateTable(absl::string_view name,
                                                          const KeySchema& key) {
@@ -59,12 +40,6 @@ absl::StatusOr<TableDescription> Connection::CreateTableWithSettings(absl::strin
     return MakeError(ErrorKind::kValidation, valid.message());
   }
   ASSIGN_OR_RETURN(meta::CreateTableRequest request, CreateTableRequestOf(name, key, options));
-  if (options.stream != StreamView::kNone) {
-    RETURN_IF_ERROR(CheckClusterHasStreams());
-  } else if (!options.indexes.empty() || !options.expiry_attribute.empty() ||
-             options.deletion_protection || !settings.empty()) {
-    RETURN_IF_ERROR(CheckClusterHasIndexes());
-  }
   request.set_settings(settings);
   request.set_request_id(next_request_id_++);
   ASSIGN_OR_RETURN(const meta::TableResponse response,
@@ -88,7 +63,6 @@ absl::StatusOr<TableDescription> Connection::CreateTableWithSettings(absl::strin
 absl::StatusOr<TableDescription> Connection::UpdateTable(absl::string_view name,
                                                          const TableUpdate& update) {
   ASSIGN_OR_RETURN(meta::UpdateTableRequest request, UpdateTableRequestOf(name, update));
-  RETURN_IF_ERROR(update.stream.has_value() ? CheckClusterHasStreams() : CheckClusterHasIndexes());
   // The id keeps a delayed attempt from changing a later table of the same name.
   ASSIGN_OR_RETURN(TableDescription description, DescribeTable(name));
   request.set_id(description.id);

@@ -13,7 +13,6 @@
 #include "common/net/cluster_mark.h"
 #include "common/net/coordinator_calls.h"
 #include "common/net/function_listener.h"
-#include "common/process/features.h"
 #include "coordinator/auth/access_service.h"
 #include "coordinator/auth/cluster_guard.h"
 #include "coordinator/metadata/region_methods.h"
@@ -231,12 +230,10 @@ void Coordinator::GiveMapToDoor(v1::MapUpdate map) {
                        [this] { control_->Post([this] { director_->FollowFromStart(); }); });
 }
 
-// An older coordinator would lend its map, but not the access records that belong to it.
 void Coordinator::BorrowMetadataIfStale() {
   const Metadata& metadata = store_->metadata();
   if (!director_->IsStale()) return borrowed_->Stop();
-  if (metadata.partitions().empty() || !HasFeature(metadata.cluster_version(), feature::kDetours))
-    return;
+  if (metadata.partitions().empty()) return;
   std::vector<std::string> others;
   for (const auto& [id, address] : members().Addresses()) {
     if (id != identity().coordinator()) others.push_back(address);
@@ -472,10 +469,8 @@ void Coordinator::RecordBuild(const v1::HelloResponse& said) {
   describe.set_incarnation(said.incarnation());
   describe.set_version(said.version());
   *describe.mutable_versions() = VersionsMessage(VersionsOf(said.versions()));
-  if (HasFeature(store_->metadata().cluster_version(), feature::kServerNames)) {
-    if (IsServerName(said.name())) describe.set_name(said.name());
-    describe.set_admin_address(said.admin_address());
-  }
+  if (IsServerName(said.name())) describe.set_name(said.name());
+  describe.set_admin_address(said.admin_address());
   if (known.has_versions() && known.version() == describe.version() &&
       known.name() == describe.name() && known.admin_address() == describe.admin_address() &&
       known.versions().SerializeAsString() == describe.versions().SerializeAsString()) {

@@ -12,7 +12,6 @@
 #include "common/net/call_relay.h"
 #include "common/net/cluster_mark.h"
 #include "common/net/function_listener.h"
-#include "common/process/features.h"
 #include "ringleader/coordinator/v1/gateways.pb.h"
 
 namespace ringleader::gateway {
@@ -85,7 +84,6 @@ void ClusterLink::Start(Describe describe) {
 
 void ClusterLink::TakeMap(const absl::StatusOr<meta::MapUpdate>& update) {
   if (update.ok()) {
-    cluster_version_ = std::max(cluster_version_, update->cluster_version());
     // The workers get exactly the updates that the link's own map has accepted.
     return door_.ApplyMap(*update, [] { CHECK(false) << "a worker refused an update of the map"; });
   }
@@ -121,7 +119,7 @@ void ClusterLink::ReportPeriodically() {
 }
 
 void ClusterLink::Report(bool is_last, Task done) {
-  if (!HasFeature(cluster_version_, feature::kGateways)) return done();
+  if (map_.map().formation() == 0) return done();
   meta::GatewayReport report;
   report.set_incarnation(incarnation_);
   report.set_stopped(is_last);

@@ -82,7 +82,6 @@ class ClusterLink {
 
   Describe describe_;
   size_t coordinator_;  // selects the one in use
-  uint32_t cluster_version_ = 0;
   int old_maps_ = 0;
   uint64_t ticks_ = 0;
   uint64_t reported_requests_ = 0;

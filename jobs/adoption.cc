@@ -77,34 +77,33 @@ absl::Status AdoptLoad(const JobContext& context, const Table& table, JobStoreCh
   return absl::OkStatus();
 }
 
+// A replica that loads from other regions has no job.
+bool IsRestoring(const Table& table) {
+  return !table.restore().empty() && !table.schema().has_replication();
+}
+
+// Snapshots need no location, so they may have enabled an archive before there is any upkeep.
+bool IsCaptured(const JobContext& context, const Table& table) {
+  return HasArchive(table) && nullptr == context.job_store.FindIf([&table](const v1::Job& job) {
+    return IsSnapshotOf(job.info(), table.name());
+  });
+}
+
 }  // namespace
 
-absl::Status AdoptJobs(const JobContext& context, bool has_location) {
-  const auto is_upkeep = [](const v1::Job& job) {
-    return job.info().kind() == JobInfo::KIND_UPKEEP;
-  };
-  if (context.job_store.FindIf(is_upkeep) != nullptr) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View({.all_tables = true}));
-  // A replica that loads from other regions has no job.
-  const auto is_restoring = [](const Table& table) {
-    return !table.restore().empty() && !table.schema().has_replication();
-  };
-  // Snapshots need no location, so they may have enabled an archive before there is any upkeep.
-  const auto is_captured = [&context](const Table& table) {
-    return HasArchive(table) && nullptr == context.job_store.FindIf([&table](const v1::Job& job) {
-      return IsSnapshotOf(job.info(), table.name());
-    });
-  };
-  const auto has_job = [&](const Table& table) {
-    return is_captured(table) || is_restoring(table);
-  };
-  if (!has_location && std::ranges::none_of(view.tables, has_job)) return absl::OkStatus();
+bool ImpliesJobs(const JobContext& context, const ClusterView& view) {
+  return std::ranges::any_of(view.tables, [&context](const Table& table) {
+    return IsCaptured(context, table) || IsRestoring(table);
+  });
+}
+
+absl::StatusOr<JobStoreChange> AdoptJobs(const JobContext& context, const ClusterView& view) {
   JobStoreChange change;
   std::map<uint64_t, v1::Job> histories;
   if (view.has_had_tables) RETURN_IF_ERROR(AdoptCaptures(context, histories, change));
   for (const Table& table : view.tables) {
-    if (is_restoring(table)) RETURN_IF_ERROR(AdoptLoad(context, table, change));
-    if (table.state() != coordinator::v1::TABLE_STATE_ACTIVE || !is_captured(table) ||
+    if (IsRestoring(table)) RETURN_IF_ERROR(AdoptLoad(context, table, change));
+    if (table.state() != coordinator::v1::TABLE_STATE_ACTIVE || !IsCaptured(context, table) ||
         table.backing_up() || histories.contains(table.id())) {
       continue;
     }
@@ -115,8 +114,7 @@ absl::Status AdoptJobs(const JobContext& context, bool has_location) {
     LogError("the history of table ", table.name(), " has a gap: ", history.history().gap());
   }
   for (auto& [table, history] : histories) change.jobs.push_back({std::move(history)});
-  change.jobs.push_back({NewJob(JobInfo::KIND_UPKEEP, "", view.now_us, 0)});
-  return context.job_store.Commit(std::move(change)).status();
+  return change;
 }
 
 }  // namespace ringleader::backup

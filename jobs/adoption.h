@@ -1,6 +1,5 @@
-// Below cluster version 7 the metadata has no job records. The jobs are then implied by the tables
-// and the manifests, and each leader derives their records from those. The first leader at version
-// 7 does so for the last time, and stores them.
+// Below cluster version 7 the metadata has no job records. The first leader after such a cluster
+// has opened derives them from the tables and the manifests.
 #ifndef RINGLEADER_JOBS_ADOPTION_H_
 #define RINGLEADER_JOBS_ADOPTION_H_
 
@@ -8,8 +7,10 @@
 
 namespace ringleader::backup {
 
-// Adds the missing records. Repeating it is harmless. Blocks.
-absl::Status AdoptJobs(const JobContext& context, bool has_location);
+// Returns true if a table of the view is being restored or captured. The view has all tables.
+bool ImpliesJobs(const JobContext& context, const ClusterView& view);
+// Returns the records of those jobs.
+absl::StatusOr<JobStoreChange> AdoptJobs(const JobContext& context, const ClusterView& view);
 
 }  // namespace ringleader::backup
 

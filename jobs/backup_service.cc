@@ -122,7 +122,6 @@ jobs::Kind BackupKind(BackupOptions options, const Clock& clock) {
   };
   return {.kind = BackupService::kKind,
           .supervise = supervise,
-          .needs_durable_records = false,
           .idle = {.collect =
                        std::bind_front(CollectBackups, process.get(), nullptr, /*leads=*/false)}};
 }

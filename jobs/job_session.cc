@@ -54,8 +54,7 @@ JobSession::JobSession(BackupProcess& process, const jobs::Term& term, uint64_t 
       catalog_(term.metadata, term.fence, term.runtime.waits()),
       job_store_(catalog_, std::move(wake_lanes)),
       monitor_(term.runtime.clock(), [&process] { return process.watch.Trouble(); }),
-      location_(process.options.store, process.watch, job_store_, term.runtime.waits(), formation,
-                term.fence.is_durable),
+      location_(process.options.store, process.watch, job_store_, term.runtime.waits(), formation),
       files_(location_, process.options.read_keys, term.fence),
       backups_(files_, job_store_, term.runtime.clock(), formation),
       context_{process.options.limits,
@@ -78,7 +77,16 @@ JobSession::JobSession(BackupProcess& process, const jobs::Term& term, uint64_t 
 absl::Status JobSession::Open(const std::vector<coordinator::v1::JobRecord>& records,
                               bool has_location) {
   RETURN_IF_ERROR(job_store_.Load(records));
-  return AdoptJobs(context_, has_location);
+  const auto is_upkeep = [](const v1::Job& job) {
+    return job.info().kind() == JobInfo::KIND_UPKEEP;
+  };
+  if (job_store_.FindIf(is_upkeep) != nullptr) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const ClusterView view, catalog_.View({.all_tables = true}));
+  if (!has_location && !ImpliesJobs(context_, view)) return absl::OkStatus();
+  // The upkeep job also shows that the adoption is done, so both are one change.
+  ASSIGN_OR_RETURN(JobStoreChange change, AdoptJobs(context_, view));
+  change.jobs.push_back({NewJob(JobInfo::KIND_UPKEEP, "", view.now_us, 0)});
+  return job_store_.Commit(std::move(change)).status();
 }
 
 Duration JobSession::Advance(bool loads) {

@@ -13,7 +13,6 @@
 #include "common/base/status.h"
 #include "common/net/cluster_mark.h"
 #include "common/net/unary_server.h"
-#include "common/process/features.h"
 #include "model/item_codec.h"
 #include "node/lease/kept_blocks.h"
 #include "node/membership/traffic_reporter.h"
@@ -240,6 +239,7 @@ absl::Status Node::OpenRuntime() {
   options.history_free_bytes_min = 2 * options_.free_bytes_min;
   ASSIGN_OR_RETURN(runtime_,
                    replication::Runtime::Open(options, seams_, *factory_, random_.Fork()));
+  runtime_->EnableReleases();
   for (const auto& replica : runtime_->Replicas()) catching_up_.insert(replica->group());
   if (has_stored_address_) saved_peers_ = peers_ = LoadPeers(seams_.file_system, options_.data);
   FindPeers();
@@ -258,9 +258,7 @@ absl::Status Node::OpenRuntime() {
   children_ = std::make_unique<ChildCreator>(*runtime_, *factory_, registry_, seams_.file_system,
                                              *executor_);
   OpenCacheService(find);
-  // Coordinators remember progress only from this cluster version on.
-  const bool is_checked = HasFeature(registry_.cluster_version(), feature::kNodeProgress) &&
-                          !runtime_->log().Groups().empty();
+  const bool is_checked = !runtime_->log().Groups().empty();
   guard_ = std::make_unique<DisasterGuard>(*runtime_, seams_.clock,
                                            is_checked ? options_.start_check_wait : Duration(0),
                                            options_.partition.lease.lease_term);
@@ -363,8 +361,6 @@ void Node::Maintain() {
   const Instant now = seams_.clock.Now();
   disk_.Maintain(*runtime_, repairs_->quarantine_bytes(), now);
   if (const auto free = disk_.free_bytes()) budgets_->memtables.SetFreeDiskBytes(*free);
-  if (HasFeature(registry_.cluster_version(), feature::kFollowerHistory))
-    runtime_->EnableReleases();
   registry_.SetUnopened(UnopenedCauses(*runtime_));
   FollowCatchUp();
   Pace(HolderElapsed(std::exchange(maintained_, now), now));

@@ -12,7 +12,6 @@
 #include "common/base/status.h"
 #include "common/encryption/encrypted_file_system.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "model/item_codec.h"
 #include "node/membership/order_fence.h"
 #include "node/membership/statistics_report.h"
@@ -233,12 +232,9 @@ coordinator::v1::NodeReport Node::Report() {
     coordinator::v1::ReplicaReport* const of_replica = report.add_replicas();
     ReportReplica(*replica, of_replica);
     if (of_replica->leads()) ReportTables(replica->group(), of_replica);
-    if (of_replica->leads() && with_statistics)
-      AddStatistics(background_.statistics, registry_, *of_replica);
+    if (of_replica->leads() && with_statistics) AddStatistics(background_.statistics, *of_replica);
     if (replica->view().stands) report.set_disk_stalled(true);
   }
-  if (!HasFeature(registry_.cluster_version(), feature::kSmallReports))
-    background_.statistics.ForgetReports();
   for (const auto& [group, why] : runtime_->damaged()) {
     coordinator::v1::ReplicaReport* damaged = report.add_replicas();
     damaged->set_partition(group);

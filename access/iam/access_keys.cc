@@ -59,9 +59,7 @@ absl::Status DeleteAccessKey(ActionCall& call) {
   return absl::OkStatus();
 }
 
-// Uses are not saved before version 7, and the response would claim that there were none.
 absl::Status GetAccessKeyLastUsed(ActionCall& call) {
-  RETURN_IF_ERROR(call.RequireExtendedIam("GetAccessKeyLastUsed"));
   ASSIGN_OR_RETURN(const Record* key, KeyOfTarget(call));
   const bool was_used = key->last_used_s() != 0;
   AddText(call.result, "UserName", call.target->name());

@@ -50,10 +50,6 @@ std::vector<std::string> ActionCall::List(absl::string_view name, absl::string_v
   }
 }
 
-absl::Status ActionCall::RequireExtendedIam(absl::string_view feature) const {
-  return caller->snapshot()->catalog->RequireExtendedIam(feature);
-}
-
 absl::StatusOr<int64_t> ActionCall::Number(const std::string& name, int64_t low, int64_t high,
                                            int64_t absent) const {
   if (!parameters.contains(name)) return absent;

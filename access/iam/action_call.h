@@ -47,8 +47,6 @@ struct ActionCall {
   const std::string& operator[](const std::string& name) const;
   // Returns the members of a list, or one field of each member if `field` is a name such as ".Key".
   std::vector<std::string> List(absl::string_view name, absl::string_view field = "") const;
-  // Returns an error that names `feature`, unless the cluster has version 7.
-  absl::Status RequireExtendedIam(absl::string_view feature) const;
   // Returns a parameter within its bounds, or `absent`.
   absl::StatusOr<int64_t> Number(const std::string& name, int64_t low, int64_t high,
                                  int64_t absent) const;

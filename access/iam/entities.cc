@@ -26,8 +26,7 @@ int CountReferences(const ActionCall& call, const Record& record) {
 }
 
 absl::Status SetTrustPolicy(const ActionCall& call, const std::string& text, Record& role) {
-  ASSIGN_OR_RETURN(const policy::Policy trust,
-                   ParseNewPolicy(call, text, policy::PolicyType::kTrust));
+  ASSIGN_OR_RETURN(const policy::Policy trust, ParsePolicy(text, policy::PolicyType::kTrust));
   ASSIGN_OR_RETURN(const std::vector<std::string> ids, call.records.IdsOfPrincipals(trust));
   role.set_trust_policy(text);
   role.mutable_trusted()->Assign(ids.begin(), ids.end());
@@ -168,11 +167,8 @@ absl::Status ListGroupsForUser(ActionCall& call) {
 }
 
 absl::Status StartDataEvents(ActionCall& call) {
-  if (IsRedisDatabase(call["TableName"])) {
-    RETURN_IF_ERROR(call.RequireExtendedIam("Auditing a Redis database"));
-  } else {
+  if (!IsRedisDatabase(call["TableName"]))
     RETURN_IF_ERROR(model::ValidateName(call["TableName"], "TableName"));
-  }
   if (call.records.IsAudited(call["TableName"])) return absl::OkStatus();
   call.Put(call.NewRecord(v1::KIND_AUDITED_TABLE)).set_name(call["TableName"]);
   return absl::OkStatus();

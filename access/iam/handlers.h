@@ -25,9 +25,6 @@ absl::Status ListDataEventTables(ActionCall& call);
 
 // policies.cc
 absl::StatusOr<policy::Policy> ParsePolicy(const std::string& text, policy::PolicyType type);
-// Parses a policy that is to be saved, which every process must be able to read.
-absl::StatusOr<policy::Policy> ParseNewPolicy(const ActionCall& call, const std::string& text,
-                                              policy::PolicyType type);
 // Adds the parameter PolicyDocument to a managed policy as its next version.
 absl::Status AddVersion(const ActionCall& call, bool is_default, Record& managed);
 absl::Status PutInlinePolicy(ActionCall& call);

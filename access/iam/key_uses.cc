@@ -16,7 +16,7 @@ const access::v1::Record* KeyToUpdate(const access::Records& records, const std:
 
 void KeyUses::Note(const access::Snapshot& snapshot, const access::v1::Identity& identity,
                    absl::string_view service, int64_t now_s) {
-  if (!identity.temporary_key_id().empty() || !snapshot.catalog->has_extended_iam()) return;
+  if (!identity.temporary_key_id().empty()) return;
   const access::v1::Record* key = KeyToUpdate(*snapshot.records, identity.key_id(), now_s);
   if (key == nullptr || key->inactive()) return;
   MutexLock lock(mutex_);

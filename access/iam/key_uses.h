@@ -19,7 +19,7 @@ using KeyUseList = google::protobuf::RepeatedPtrField<access::v1::KeyUse>;
 
 class KeyUses {
  public:
-  // Ignores root and temporary credentials, and everything before cluster version 7.
+  // Ignores root and temporary credentials.
   void Note(const access::Snapshot& snapshot, const access::v1::Identity& identity,
             absl::string_view service, int64_t now_s);
   // Forgets the uses that the records show, and returns some of the others.

@@ -28,8 +28,7 @@ void RemoveDocument(Record& record, const std::string& name) {
 
 absl::Status AddDocument(const ActionCall& call, const std::string& name, int documents_max,
                          Record& record) {
-  RETURN_IF_ERROR(
-      ParseNewPolicy(call, call["PolicyDocument"], policy::PolicyType::kIdentity).status());
+  RETURN_IF_ERROR(ParsePolicy(call["PolicyDocument"], policy::PolicyType::kIdentity).status());
   if (record.documents_size() >= documents_max) {
     return Error(Code::kLimitExceeded, "A ", KindName(record.kind()), " can have at most ",
                  documents_max,
@@ -54,18 +53,6 @@ void DescribeVersion(const Record& managed, const v1::Document& version, Element
 absl::StatusOr<policy::Policy> ParsePolicy(const std::string& text, policy::PolicyType type) {
   absl::StatusOr<policy::Policy> parsed = policy::Policy::Parse(text, type);
   if (!parsed.ok()) return Error(Code::kMalformedPolicy, parsed.status().message());
-  return parsed;
-}
-
-absl::StatusOr<policy::Policy> ParseNewPolicy(const ActionCall& call, const std::string& text,
-                                              policy::PolicyType type) {
-  ASSIGN_OR_RETURN(policy::Policy parsed, ParsePolicy(text, type));
-  if (parsed.used_keys().has_short_host())
-    RETURN_IF_ERROR(call.caller->snapshot()->catalog->CheckShortHosts());
-  if (parsed.has_new_syntax()) {
-    RETURN_IF_ERROR(
-        call.RequireExtendedIam("A condition key, variable or principal of the policy"));
-  }
   return parsed;
 }
 
@@ -111,9 +98,6 @@ absl::Status ListInlinePolicies(ActionCall& call) {
 absl::Status AttachPolicy(ActionCall& call) {
   ASSIGN_OR_RETURN(const Record* managed, call.Named(v1::KIND_POLICY, "PolicyArn"));
   if (Lists(call.target->attached(), managed->id())) return absl::OkStatus();
-  if (access::IsBuiltIn(*managed) && managed->name() == access::kFullAccessV2) {
-    RETURN_IF_ERROR(call.RequireExtendedIam(managed->name()));
-  }
   if (call.target->attached_size() >= kPoliciesPerEntityMax) {
     return Error(Code::kLimitExceeded, "A ", KindName(call.kind), " can have at most ",
                  kPoliciesPerEntityMax, " attached policies.");

@@ -33,7 +33,6 @@ absl::string_view ProviderName(absl::string_view url) {
 }
 
 absl::Status CreateProvider(ActionCall& call) {
-  RETURN_IF_ERROR(call.RequireExtendedIam("An OpenID Connect provider"));
   const std::string& url = call["Url"];
   if (const absl::Status valid = UrlPrefixes::Create({url}).status(); !valid.ok()) {
     return Error(Code::kValidation, "Url: ", valid.message(), ".");
@@ -44,7 +43,6 @@ absl::Status CreateProvider(ActionCall& call) {
     return Error(Code::kValidation,
                  "Url must begin with https://, and have a dot in its host, a port or a path.");
   }
-  if (subject->HasShortHost()) RETURN_IF_ERROR(call.caller->snapshot()->catalog->CheckShortHosts());
   Record provider = call.NewTarget();
   provider.set_issuer(url);
   for (const std::string& each : call.List("ClientIDList"))

@@ -118,8 +118,7 @@ absl::StatusOr<const Record*> AuthorizeRole(const ActionCall& call, const RoleRe
   return role;
 }
 
-absl::Status AddSessionTags(const ActionCall& call, RoleRequest& request) {
-  if (!request.tags.empty()) RETURN_IF_ERROR(call.RequireExtendedIam("A session tag"));
+absl::Status AddSessionTags(RoleRequest& request) {
   for (const std::string& key : request.transitive_tag_keys) {
     const v1::Tag* tag = access::FindTag(request.tags, key);
     if (tag == nullptr)
@@ -139,7 +138,7 @@ absl::StatusOr<access::CallerPtr> StartRoleSession(ActionCall& call, RoleRequest
     return Error(Code::kValidation, "DurationSeconds exceeds the limit of ", duration_max_s,
                  call.caller->is_role() ? " for role chaining." : " that the role sets.");
   }
-  RETURN_IF_ERROR(AddSessionTags(call, request));
+  RETURN_IF_ERROR(AddSessionTags(request));
   v1::Identity& identity = request.identity;
   identity.set_role_id(role->id());
   identity.set_session_name(call["RoleSessionName"]);
@@ -161,7 +160,7 @@ absl::StatusOr<access::CallerPtr> StartRoleSession(ActionCall& call, RoleRequest
 // Checks the parameters Policy and DurationSeconds, and returns the latter.
 absl::StatusOr<int64_t> CheckSessionParameters(const ActionCall& call) {
   if (!call["Policy"].empty()) {
-    RETURN_IF_ERROR(ParseNewPolicy(call, call["Policy"], policy::PolicyType::kIdentity).status());
+    RETURN_IF_ERROR(ParsePolicy(call["Policy"], policy::PolicyType::kIdentity).status());
   }
   return call.Number("DurationSeconds", kSessionMinS, 12 * kHourS, kHourS);
 }

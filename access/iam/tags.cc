@@ -66,7 +66,6 @@ absl::StatusOr<access::Tags> GivenTags(const ActionCall& call) {
 
 absl::Status ApplyTags(const ActionCall& call, Record& record) {
   ASSIGN_OR_RETURN(const access::Tags given, GivenTags(call));
-  if (!given.empty()) RETURN_IF_ERROR(call.RequireExtendedIam("A tag"));
   for (const v1::Tag& tag : given) {
     RemoveTag(record, tag.key());
     *record.add_tags() = tag;

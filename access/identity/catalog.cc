@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "access/identity/errors.h"
-#include "common/process/features.h"
 
 namespace ringleader::access {
 namespace {
@@ -66,21 +65,6 @@ void Catalog::AddRules(const v1::Catalog::Table& table, uint64_t stream_id, cons
   }
   if (rules.stored != nullptr || rules.stream_tags != nullptr || !table.tags().empty())
     rules_[path] = std::move(rules);
-}
-
-absl::Status Catalog::CheckShortHosts() const {
-  if (HasFeature(catalog_.cluster_version(), feature::kShortIssuers)) return absl::OkStatus();
-  return Error(Code::kValidation, "An issuer whose host has no dot needs cluster version 8.");
-}
-
-bool Catalog::has_extended_iam() const {
-  return HasFeature(catalog_.cluster_version(), feature::kExtendedIam);
-}
-
-absl::Status Catalog::RequireExtendedIam(absl::string_view feature) const {
-  if (has_extended_iam()) return absl::OkStatus();
-  return Error(Code::kValidation, feature, " needs cluster version ", feature::kExtendedIam.version,
-               ". Upgrade every process, then run `ringctl cluster version --raise`.");
 }
 
 const ResourceRules* Catalog::RulesOf(const policy::Resource& resource) const {

@@ -35,11 +35,6 @@ class Catalog {
   Catalog& operator=(const Catalog&) = delete;
 
   uint64_t map_version() const { return catalog_.map_version(); }
-  // Returns a ValidationError unless every process can read an issuer whose host has no dot.
-  absl::Status CheckShortHosts() const;
-  bool has_extended_iam() const;
-  // Returns a ValidationError that names `feature`, unless the cluster has version 7.
-  absl::Status RequireExtendedIam(absl::string_view feature) const;
   // Returns whether an id that is not listed may belong to something newer than this catalog.
   bool IsBehind(uint64_t id) const { return id > catalog_.highest_id(); }
 

@@ -40,7 +40,7 @@ const std::vector<v1::Record>& BuiltInPolicies() {
   static const auto* const kPolicies = new std::vector<v1::Record>{
       BuiltInPolicy("AdministratorAccess", R"("*")"),
       BuiltInPolicy("AmazonDynamoDBFullAccess", R"("dynamodb:*","ringleader:Lease")"),
-      BuiltInPolicy(std::string(kFullAccessV2), R"("dynamodb:*","ringleader:Lease")"),
+      BuiltInPolicy("AmazonDynamoDBFullAccess_v2", R"("dynamodb:*","ringleader:Lease")"),
       BuiltInPolicy("AmazonDynamoDBReadOnlyAccess",
                     R"("dynamodb:BatchGetItem","dynamodb:Describe*","dynamodb:Get*",)"
                     R"("dynamodb:List*","dynamodb:PartiQLSelect","dynamodb:Query","dynamodb:Scan",)"

@@ -19,9 +19,6 @@ namespace ringleader::access {
 
 using PolicyPtr = std::shared_ptr<const policy::Policy>;
 
-// A built-in policy that needs cluster version 7.
-inline constexpr absl::string_view kFullAccessV2 = "AmazonDynamoDBFullAccess_v2";
-
 // Returns the record as a resource of IAM, such as "user/team/ada".
 policy::Resource ResourceOf(v1::Kind kind, absl::string_view path, absl::string_view name);
 std::string ArnOf(const v1::Record& record);

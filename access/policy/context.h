@@ -38,7 +38,6 @@ enum class Key : uint8_t {
   kPolicyArn,
   kExternalId,
   kRoleSessionName,
-  // The remaining keys need cluster version 7.
   kFederatedProvider,
   kPrincipalIsService,
   kRequestedRegion,
@@ -66,7 +65,7 @@ struct KeyName {
   static std::optional<KeyName> Parse(absl::string_view name);
   // Returns the key of a token's claim. `issuer` is a URL without its scheme.
   static KeyName OfClaim(absl::string_view issuer, absl::string_view claim);
-  // Returns true for a claim of an issuer whose host has no dot. It needs cluster version 8.
+  // Returns true for a claim of an issuer whose host has no dot.
   bool HasShortHost() const;
   bool operator==(const KeyName&) const = default;
 
@@ -80,23 +79,13 @@ std::string KeyNames();
 class KeySet {
  public:
   void Add(Key key) { bits_.set(static_cast<size_t>(key)); }
-  void Add(const KeyName& name) {
-    Add(name.key);
-    has_short_host_ |= name.HasShortHost();
-  }
-  void Add(const KeySet& other) {
-    bits_ |= other.bits_;
-    has_short_host_ |= other.has_short_host_;
-  }
-  bool has_short_host() const { return has_short_host_; }
+  void Add(const KeyName& name) { Add(name.key); }
+  void Add(const KeySet& other) { bits_ |= other.bits_; }
   bool Has(Key key) const { return bits_.test(static_cast<size_t>(key)); }
   bool empty() const { return bits_.none(); }
-  // Returns whether a key needs cluster version 7.
-  bool HasNewKeys() const { return (bits_ >> static_cast<size_t>(Key::kFederatedProvider)).any(); }
 
  private:
   std::bitset<kKeys> bits_;
-  bool has_short_host_ = false;
 };
 
 struct Values {

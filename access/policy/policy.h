@@ -92,13 +92,10 @@ class Policy {
   const std::vector<Statement>& statements() const { return statements_; }
   // Evaluate reads no other keys of a request's context.
   const KeySet& used_keys() const { return used_keys_; }
-  // Returns whether builds before cluster version 7 cannot read the policy.
-  bool has_new_syntax() const { return has_new_principals_ || used_keys_.HasNewKeys(); }
 
  private:
   std::vector<Statement> statements_;
   KeySet used_keys_;
-  bool has_new_principals_ = false;
 };
 
 }  // namespace ringleader::policy

@@ -115,8 +115,6 @@ class StatementReader {
     return std::move(statement_);
   }
 
-  bool has_new_principals() const { return has_new_principals_; }
-
  private:
   absl::Status ReadActions(const Members& members) {
     ASSIGN_OR_RETURN(const Strings actions,
@@ -185,7 +183,6 @@ class StatementReader {
       ASSIGN_OR_RETURN(Strings names, StringsOf(given, element));
       if (std::ranges::count(names, "") > 0) return Malformed(element, " has an empty name.");
       std::ranges::replace(names, std::string(kAccountId), std::string(kAccountArn));
-      has_new_principals_ |= kind != "AWS";
       if (kind == "Service") statement_.services = names;
       if (kind != "Service") (kind == "AWS" ? statement_.principals : statement_.providers) = names;
     }
@@ -209,7 +206,6 @@ class StatementReader {
   const bool has_variables_;
   KeySet* const used_;
   Statement statement_;
-  bool has_new_principals_ = false;
 };
 
 }  // namespace
@@ -238,7 +234,6 @@ absl::StatusOr<Policy> Policy::Parse(absl::string_view json, PolicyType type) {
     StatementReader reader(has_variables, &policy.used_keys_);
     ASSIGN_OR_RETURN(Statement statement, reader.Read(each, type));
     policy.statements_.push_back(std::move(statement));
-    policy.has_new_principals_ |= reader.has_new_principals();
   }
   if (type != PolicyType::kTrust && policy.used_keys_.Has(Key::kTokenClaim)) {
     return Malformed(

@@ -97,7 +97,7 @@ bool CacheLane::Open() {
   open.set_client(client_);
   open.set_incarnation(stream_);
   open.set_name(options_.name.substr(0, kClientNameBytesMax));
-  open.set_takes_revocations(options_.takes_revocations);
+  open.set_takes_revocations(true);
   open.set_is_gateway(options_.is_gateway);
   *waiting_.For(open.ByteSizeLong()).mutable_open() = open;
   CallOptions options;
@@ -360,7 +360,7 @@ void CacheLane::Taken(uint64_t stream, cache::v1::ToClient message) {
       TakeRenewed(event.renewed());
     } else if (event.has_invalidate()) {
       TakeInvalidate(event.invalidate());
-    } else if (event.has_revoke() && options_.takes_revocations) {
+    } else if (event.has_revoke()) {
       TakeRevoke(event.revoke());
     }
   }
@@ -423,7 +423,7 @@ void CacheLane::TakeFilled(cache::v1::Filled& filled) {
 // The node renews nothing any more, so releasing everything spares writers the rest of the term.
 void CacheLane::NoteDenial(cache::v1::Denial denial) {
   if (denial != cache::v1::DENIAL_PROBATION && denial != cache::v1::DENIAL_BLOCKED) return;
-  if (!grants_.empty() && options_.takes_revocations) {
+  if (!grants_.empty()) {
     for (const auto& [where, grants] : std::exchange(grants_, {})) cache_.Revoke(*grants.deadline);
     observer_.DeadlineRevoked();
   }

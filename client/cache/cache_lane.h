@@ -55,7 +55,6 @@ struct CacheLaneOptions {
   // These go into the message Open.
   std::string name = {};
   bool is_gateway = false;
-  bool takes_revocations = true;  // the simulator turns it off to act as an older client
 };
 
 class CacheLane : public std::enable_shared_from_this<CacheLane> {

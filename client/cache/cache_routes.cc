@@ -1,7 +1,6 @@
 #include "client/cache/cache_routes.h"
 
 #include "client/routing/request_key.h"
-#include "common/process/features.h"
 #include "model/codec/key_codec.h"
 
 namespace ringleader::client {
@@ -23,9 +22,6 @@ CacheRoutes::Route CacheRoutes::Prepare(const std::string& key, data::v1::Reques
     return {.obstacle = Uncached::kIneligible};
   model::Token token = model::TokenInKey(key);
   if (request.has_query()) {
-    // An older node ends a session that sends a query.
-    if (!HasFeature(map.cluster_version(), feature::kCachedQueries))
-      return {.obstacle = Uncached::kOldServer};
     const std::string& index = request.query().index_name();
     const std::optional<model::Token> queried =
         TokenOfRequest(request, table->schema).value_or(std::nullopt);

@@ -9,7 +9,6 @@
 #include "common/net/probe_call.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 
 namespace ringleader::client {
 namespace {
@@ -83,9 +82,7 @@ std::shared_ptr<Channel> Destinations::ChannelTo(const std::string& address) {
 
 std::shared_ptr<Channel> Destinations::DetourTo(const std::string& address) {
   const DetourOptions& detours = options_.detours;
-  if (!detours.is_allowed || !IsLeftAlone(address) ||
-      !HasFeature(map_.cluster_version(), feature::kDetours) || MUTANT("no-detours"))
-    return nullptr;
+  if (!detours.is_allowed || !IsLeftAlone(address) || MUTANT("no-detours")) return nullptr;
   std::shared_ptr<Channel>& detour = DestinationOf(address).detour;
   if (detour != nullptr) return detour;
   std::vector<std::string> advertised = map_.coordinators();

@@ -117,8 +117,7 @@ void MapWatcher::Update(uint64_t stream, const coordinator::v1::MapUpdate& updat
 
 std::string CoordinatorTrouble(absl::string_view address, const absl::Status& status) {
   if (absl::IsUnimplemented(status)) {
-    return absl::StrCat(
-        address, " responds but is not a coordinator; it may be a node, or of an older release");
+    return absl::StrCat(address, " responds but is not a coordinator; it may be a node");
   }
   if (status.message().find(address) != absl::string_view::npos)
     return std::string(status.message());

@@ -6,7 +6,6 @@
 #include "absl/strings/match.h"
 #include "access/iam/query_protocol.h"
 #include "access/identity/errors.h"
-#include "common/process/features.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -122,14 +121,6 @@ void ActionQueue::Execute() {
   const auto plan = std::make_shared<iam::Plan>(iam::PlanAction(
       authorizer, *caller, *authenticator_.secrets(), request.call(), verified.get()));
   if (!plan->changes_records()) return FinishFirst(std::move(*plan));
-  if (const uint32_t version = store_.metadata().cluster_version();
-      !HasFeature(version, feature::kIam)) {
-    FailPlan(*plan, access::Error(access::Code::kValidation, "IAM needs cluster version ",
-                                  feature::kIam.version, ", and the cluster is at version ",
-                                  version, ". Upgrade every process, then run ",
-                                  "`ringctl cluster version --raise`."));
-    return FinishFirst(std::move(*plan));
-  }
   Commit(plan);
 }
 

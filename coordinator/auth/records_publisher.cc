@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/base/logging.h"
-#include "common/process/features.h"
 #include "jobs/runner/record_keys.h"
 #include "ringleader/backup/v1/backup.pb.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
@@ -65,7 +64,7 @@ void AddCatalogTable(const v1::Table& table, AccessCatalog& catalog) {
   listed.set_name(table.name());
   if (IsTableOfExport(table)) {
     listed.add_policies()->set_text(kExportTablePolicy);
-  } else if (catalog.cluster_version() != 0) {
+  } else {
     AddTagsAndPolicies(table, listed);
   }
   AccessCatalog::Keys& own = *listed.add_keys();
@@ -154,12 +153,9 @@ bool RecordsPublisher::UpdateCatalog() {
   AccessCatalog catalog;
   catalog.set_map_version(published_.catalog().map_version());
   catalog.set_highest_id(published_.catalog().highest_id());
-  if (HasFeature(metadata.cluster_version(), feature::kExtendedIam))
-    catalog.set_cluster_version(metadata.cluster_version());
+  catalog.set_cluster_version(metadata.cluster_version());  // release 0.11.0 reads it
   const auto region = metadata.jobs().records().find(jobs::kRegionNameKey);
-  if (HasFeature(metadata.cluster_version(), feature::kRegionCondition) &&
-      region != metadata.jobs().records().end())
-    catalog.set_region(region->second.value());
+  if (region != metadata.jobs().records().end()) catalog.set_region(region->second.value());
   for (const auto& [id, record] : metadata.tables()) AddCatalogTable(record.table(), catalog);
   for (const auto& [id, owner] : metadata.streams().owners()) {
     AccessCatalog::Table& listed = *catalog.add_deleted_tables();

@@ -8,14 +8,11 @@
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
-#include "common/process/features.h"
 #include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {
 namespace {
 
-// For a cluster whose version cannot record FormationPlan.splits_for_nodes.
-constexpr uint32_t kPartitionsWithoutGrowth = 64;
 // The node of the same process calls this coordinator first, as soon as it has opened its data.
 constexpr Duration kOwnNodeWaitMax = std::chrono::seconds(30);
 
@@ -268,10 +265,8 @@ void Formation::FormIfAllAgree() {
   plan.set_formation(random_.Next() | 1);
   plan.add_incarnations(identity_.identity().incarnation());
   for (const auto& [id, peer] : peers_) plan.add_incarnations(peer.incarnation);
-  plan.set_splits_for_nodes(options_.partitions == 0 &&
-                            HasFeature(versions.newest, feature::kResizing));
-  plan.set_partitions(options_.partitions != 0 ? options_.partitions : kPartitionsWithoutGrowth);
-  if (plan.splits_for_nodes()) plan.set_partitions(1);
+  plan.set_splits_for_nodes(options_.partitions == 0);
+  plan.set_partitions(std::max(options_.partitions, 1U));
   plan.set_replicas(options_.replicas);
   plan.set_cluster_version(versions.newest);
   CHECK_OK(ValidatePlan(plan));

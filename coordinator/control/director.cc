@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
-#include "common/process/features.h"
 #include "coordinator/control/leader_route.h"
 #include "coordinator/control/node_reports.h"
 #include "coordinator/control/opening.h"
@@ -217,9 +216,7 @@ void Director::SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Insta
 }
 
 bool Director::SendCopy(Attendance& attendance) {
-  if (!attendance.keeps_copy ||
-      !HasFeature(store_.metadata().cluster_version(), feature::kMetadataCopies))
-    return true;
+  if (!attendance.keeps_copy) return true;
   if (!copies_.Refresh([this] { return Addresses(); })) return false;
   if (attendance.copy_revision == copies_.revision()) return true;
   if (!attendance.call->Send(copies_.OrdersAfter(attendance.copy_revision))) return false;
@@ -251,8 +248,7 @@ void Director::SendWallTime() {
   wall_time_sent_ = now;
   v1::NodeOrders orders;
   orders.set_wall_time_us(clock_.WallMicros());
-  if (HasFeature(store_.metadata().cluster_version(), feature::kRegionRepair))
-    *orders.mutable_expiry_limits() = expiry_limits_;
+  *orders.mutable_expiry_limits() = expiry_limits_;
   // This tick's directives may still be queued. A full queue drops the message, which only pauses
   // expiry.
   for (const auto& [node, attendance] : attendances_) {
@@ -284,9 +280,7 @@ void Director::SendProbes() {
   for (const auto& [id, stream] : store_.metadata().streams().all()) {
     if (stream.discarded()) orders.mutable_discarded()->add_ids(id);
   }
-  if (HasFeature(store_.metadata().cluster_version(), feature::kBarredNodes))
-    orders.mutable_barred()->mutable_ids()->Add(verdict_->barred().begin(),
-                                                verdict_->barred().end());
+  orders.mutable_barred()->mutable_ids()->Add(verdict_->barred().begin(), verdict_->barred().end());
   for (auto& [node, attendance] : attendances_) {
     if (ticks_ < attendance.probed_tick + kProbeTicks || attendance.call->queued_bytes() > 0)
       continue;
@@ -298,9 +292,7 @@ void Director::SendProbes() {
 
 uint64_t Director::ProgressOf(uint64_t node) const {
   const v1::NodeRecord* record = store_.metadata().FindNode(node);
-  // Below this version a node may run an older build for a while, which keeps no counter.
-  if (record == nullptr || !HasFeature(store_.metadata().cluster_version(), feature::kNodeProgress))
-    return 0;
+  if (record == nullptr) return 0;
   const auto seen = observations_.find(node);
   return std::max(record->progress(), seen == observations_.end() ? 0 : seen->second.progress);
 }

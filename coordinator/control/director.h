@@ -110,7 +110,7 @@ class Director {
   void CoordinatorHeard(uint64_t number, const std::string& missing, const std::string& commit,
                         std::optional<v1::ProcessState> process = {});
   v1::SharedVerdict ShareVerdict() const;
-  // Returns the last reports of the responsive members, by id. Older builds send none.
+  // Returns the last reports of the responsive members, by id.
   std::map<uint64_t, v1::ProcessState> CoordinatorStates() const {
     return coordinators_.States(store_.metadata(), clock_.Now());
   }

@@ -4,7 +4,6 @@
 
 #include "client/errors.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "coordinator/metadata/table_definition.h"
 #include "jobs/runner/record_keys.h"
 
@@ -44,7 +43,7 @@ class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<J
     control_.Post([self = shared_from_this(), fence, query = std::move(query), reply] {
       self->store_.ReadBarrier([self, fence, query, reply](const absl::Status& status) {
         const bool is_confirmed = status.ok() || MUTANT("records-unfenced");
-        (*reply)(is_confirmed && self->Admits(fence) ? self->ViewOf(fence, query)
+        (*reply)(is_confirmed && self->Admits(fence) ? self->ViewOf(query)
                                                      : absl::StatusOr<ClusterView>(Deposed()));
       });
     });
@@ -63,16 +62,15 @@ class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<J
         if (absl::Status valid = ValidateCreation(change.create_table()); !valid.ok())
           return (*reply)(std::move(valid));
       }
-      if (!fence.is_durable) return self->ChangeVolatile(fence, change, reply);
       v1::Command command;
       command.set_time_ms(change.time_ms() != 0 ? change.time_ms()
                                                 : self->clock_.WallMicros() / 1000);
       *command.mutable_change_jobs() = change;
       command.mutable_change_jobs()->clear_time_ms();
-      self->store_.Propose(
-          std::move(command), [self, change, reply](const CommandOutcome& outcome) {
-            (*reply)(self->ResultOf(outcome, change, self->store_.metadata().jobs()));
-          });
+      self->store_.Propose(std::move(command),
+                           [self, change, reply](const CommandOutcome& outcome) {
+                             (*reply)(self->ResultOf(outcome, change));
+                           });
     });
   }
 
@@ -83,17 +81,11 @@ class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<J
   }
 
  private:
-  using Reply = std::shared_ptr<Waits::Done<ChangeResult>>;
-
-  // Returns true if the fence is current. The volatile records last for one fence.
-  bool Admits(const Fence& fence) {
-    if (fence.term == 0 || (fence != CurrentFence(store_) && !MUTANT("records-unfenced")))
-      return false;
-    if (std::exchange(volatile_term_, fence.term) != fence.term) volatile_ = JobTable();
-    return true;
+  bool Admits(const Fence& fence) const {
+    return fence.term != 0 && (fence == CurrentFence(store_) || MUTANT("records-unfenced"));
   }
 
-  ClusterView ViewOf(const Fence& fence, const jobs::ViewQuery& query) const {
+  ClusterView ViewOf(const jobs::ViewQuery& query) const {
     const Metadata& metadata = store_.metadata();
     const Instant now = clock_.Now();
     const int64_t wall_us = clock_.WallMicros();
@@ -123,7 +115,7 @@ class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<J
       for (const auto& [parent, split] : metadata.splits()) view.splits.push_back(split);
     }
     if (query.records) {
-      const auto& records = (fence.is_durable ? metadata.jobs() : volatile_).records();
+      const auto& records = metadata.jobs().records();
       for (auto each = records.lower_bound(query.key_prefix);
            each != records.end() && each->first.starts_with(query.key_prefix); ++each) {
         view.records.push_back(each->second);
@@ -133,9 +125,10 @@ class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<J
     return view;
   }
 
-  absl::StatusOr<ChangeResult> ResultOf(const CommandOutcome& outcome, const v1::ChangeJobs& change,
-                                        const JobTable& jobs) const {
+  absl::StatusOr<ChangeResult> ResultOf(const CommandOutcome& outcome,
+                                        const v1::ChangeJobs& change) const {
     if (!outcome.ok()) return StatusOfCommand(outcome);
+    const JobTable& jobs = store_.metadata().jobs();
     ChangeResult result;
     for (const v1::JobRecord& record : change.records()) {
       if (!record.value().empty()) result.revision = jobs.records().at(record.key()).revision();
@@ -145,37 +138,10 @@ class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<J
     return result;
   }
 
-  // Only the change of a table goes into the log. Without one, a read proves the leadership.
-  void ChangeVolatile(const Fence& fence, const v1::ChangeJobs& change, const Reply& reply) {
-    const auto apply = [self = shared_from_this(), fence, change, reply](CommandOutcome outcome) {
-      if (!self->Admits(fence)) return (*reply)(Deposed());
-      if (const CommandOutcome fits = self->volatile_.Check(change); outcome.ok() && !fits.ok())
-        outcome = fits;
-      if (outcome.ok()) self->volatile_.Apply(change);
-      (*reply)(self->ResultOf(outcome, change, self->volatile_));
-    };
-    std::optional<v1::Command> command = OtherCommandOf(change, clock_.WallMicros() / 1000);
-    CommandOutcome allowed = volatile_.Check(change);
-    if (allowed.ok() && command.has_value())
-      allowed = TableCatalog::CheckVersion(*command, store_.metadata().cluster_version());
-    if (!allowed.ok()) return apply(allowed);
-    const v1::TableRecord* const named = store_.metadata().FindTable(change.delete_table().name());
-    const bool is_gone = change.has_delete_table() &&
-                         (named == nullptr || named->table().id() != change.delete_table().id() ||
-                          named->table().state() == v1::TABLE_STATE_DELETING);
-    if (command.has_value() && !is_gone) return store_.Propose(*std::move(command), apply);
-    store_.ReadBarrier([apply](const absl::Status& status) {
-      apply(status.ok() ? CommandOutcome()
-                        : CommandOutcome{v1::ERROR_UNAVAILABLE, std::string(status.message())});
-    });
-  }
-
   Executor& control_;
   Director& director_;
   MetadataStore& store_;
   Clock& clock_;
-  uint64_t volatile_term_ = 0;
-  JobTable volatile_;
 };
 
 }  // namespace
@@ -185,8 +151,7 @@ Fence CurrentFence(const MetadataStore& store) {
       !store.is_settled() || store.is_outdated() ||
       store.metadata().jobs().records().contains(jobs::kMovedKey))
     return {};
-  return {store.leading_term() + store.metadata().fence_offset(),
-          HasFeature(store.metadata().cluster_version(), feature::kJobRecords)};
+  return {store.leading_term() + store.metadata().fence_offset()};
 }
 
 std::shared_ptr<jobs::MetadataPort> NewJobPort(Executor& control, Director& director,

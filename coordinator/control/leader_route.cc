@@ -8,7 +8,6 @@
 namespace ringleader::coordinator {
 namespace {
 
-// An older coordinator ignores this key, and refuses the call unless it leads.
 constexpr absl::string_view kLeaderDetourKey = "ringleader-detour";
 
 }  // namespace

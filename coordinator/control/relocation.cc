@@ -36,7 +36,6 @@ bool ReachesOutside(const v1::JobRecord& record) {
          (state == v1::JobInfo::STATE_RUNNING || state == v1::JobInfo::STATE_STOPPING);
 }
 
-// Every release can apply a registration, so the mark needs no cluster version.
 v1::Command MarkNode(const v1::NodeRecord& record, uint32_t cluster_version) {
   const v1::Node& node = record.node();
   v1::Command command;

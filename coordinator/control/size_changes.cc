@@ -32,9 +32,7 @@ CommandOutcome CheckNewcomer(const std::string& address, const std::string& clus
                          "to the metadata leader")};
   }
   std::string trouble;
-  if (said->address().empty()) {
-    trouble = "runs an older release; upgrade it";
-  } else if (said->formed()) {
+  if (said->formed()) {
     trouble =
         "has the data of a cluster. Empty its directory, and start it with this cluster's "
         "coordinators in --coordinators";

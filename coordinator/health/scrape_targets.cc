@@ -41,17 +41,6 @@ class TargetList {
   std::vector<std::string> groups_;
 };
 
-// The metadata has no admin addresses below cluster version 10. Coordinators on different hosts
-// then very likely use the same port.
-std::string AdminAddressOf(const v1::CoordinatorRecord& record, const std::string& address,
-                           const CoordinatorAddresses& all) {
-  if (record.id() == all.own_id) return all.own_admin_address;
-  if (!record.admin_address().empty()) return record.admin_address();
-  const auto own = all.members.find(all.own_id);
-  if (own == all.members.end() || WithoutPort(own->second) == WithoutPort(address)) return "";
-  return WithPortOf(WithoutPort(address), all.own_admin_address);
-}
-
 }  // namespace
 
 std::string NameOrAddress(const v1::Node& node) {
@@ -75,8 +64,10 @@ std::string ScrapeTargetsJson(const Metadata& metadata, const CoordinatorAddress
     const auto found = metadata.coordinators().find(id);
     if (found == metadata.coordinators().end() || found->second.leaving()) continue;
     const v1::CoordinatorRecord& record = found->second;
+    const std::string& admin_address =
+        id == coordinators.own_id ? coordinators.own_admin_address : record.admin_address();
     list.Add("coordinator", record.name().empty() ? address : record.name(),
-             AdminAddressSeenFrom(AdminAddressOf(record, address, coordinators), address));
+             AdminAddressSeenFrom(admin_address, address));
   }
   for (const auto& [id, record] : metadata.nodes()) {
     const v1::Node& node = record.node();

@@ -8,7 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
+#include "coordinator/metadata/replay_gates.h"
 #include "coordinator/metadata/server_labels.h"
 #include "jobs/runner/record_keys.h"
 
@@ -86,7 +86,7 @@ CommandOutcome Metadata::Apply(const v1::Command& command) {
     return allowed;
   }
   CommandOutcome outcome = Dispatch(command);
-  if (outcome.ok() && HasFeature(cluster_version_, feature::kClosingShards)) {
+  if (outcome.ok() && HasFeature(cluster_version_, replay::kClosingShards)) {
     const bool is_new = command.has_raise_version() || command.has_restore_metadata();
     if (is_new) StartFirstShards(command.time_ms());
     if (is_new || command.has_table_active() || command.has_finish_table_update())
@@ -156,8 +156,7 @@ CommandOutcome Metadata::Dispatch(const v1::Command& command) {
     case v1::Command::kRaiseVersion:
       return Raise(command.raise_version());
     case v1::Command::kChangeAccess:
-      if (HasFeature(cluster_version_, feature::kIam))
-        return access_.Apply(command.change_access());
+      if (HasFeature(cluster_version_, replay::kIam)) return access_.Apply(command.change_access());
       return Refuse(v1::ERROR_VERSION, "access records need cluster version 5");
     case v1::Command::kChangeJobs:
       return ChangeJobs(command.change_jobs(), command.time_ms());
@@ -168,7 +167,7 @@ CommandOutcome Metadata::Dispatch(const v1::Command& command) {
 }
 
 CommandOutcome Metadata::ChangeJobs(const v1::ChangeJobs& command, int64_t time_ms) {
-  if (!HasFeature(cluster_version_, feature::kJobRecords))
+  if (!HasFeature(cluster_version_, replay::kJobRecords))
     return Refuse(v1::ERROR_VERSION, "job records need cluster version 7");
   CommandOutcome outcome = jobs_.Check(command);
   const v1::TableRecord* const named = FindTable(command.delete_table().name());
@@ -178,7 +177,7 @@ CommandOutcome Metadata::ChangeJobs(const v1::ChangeJobs& command, int64_t time_
   if (outcome.ok() && other.has_value() && !is_gone) outcome = Apply(*other);
   if (outcome.ok()) jobs_.Apply(command);
   // The access catalog holds the region's name, and follows the version of the map.
-  if (outcome.ok() && HasFeature(cluster_version_, feature::kRegionCondition) &&
+  if (outcome.ok() && HasFeature(cluster_version_, replay::kRegionCondition) &&
       std::ranges::count(command.records(), jobs::kRegionNameKey, &v1::JobRecord::key) > 0) {
     ++version_;
   }
@@ -232,7 +231,7 @@ CommandOutcome Metadata::MakeRoomForNode() {
   std::set<uint64_t> removed;
   for (const auto& [id, record] : nodes_) {
     if (record.node().state() == v1::NODE_STATE_REMOVED &&
-        HasFeature(cluster_version_, feature::kForgottenNodes))
+        HasFeature(cluster_version_, replay::kForgottenNodes))
       removed.insert(id);
   }
   if (nodes_.size() - removed.size() >= kNodesMax) {
@@ -287,7 +286,7 @@ CommandOutcome Metadata::RegisterNode(const v1::RegisterRequest& command) {
   v1::Node wanted = record->node();
   wanted.set_address(command.address());
   // An older coordinator drops the name, and its copy of the metadata would then differ.
-  if (HasFeature(cluster_version_, feature::kServerNames)) wanted.set_name(command.name());
+  if (HasFeature(cluster_version_, replay::kServerNames)) wanted.set_name(command.name());
   wanted.set_zone(command.zone());
   wanted.set_admin_address(command.admin_address());
   wanted.set_version(command.version());
@@ -376,7 +375,7 @@ CommandOutcome Metadata::Form(const v1::FormPartitions& command) {
       replica.set_voter(true);
     }
     *record.mutable_wish() = partition.replicas();
-    if (HasFeature(cluster_version_, feature::kClosingShards))
+    if (HasFeature(cluster_version_, replay::kClosingShards))
       partition.add_shards()->set_partition(id);
     record.set_plan_version(1);
     Changed(record);

@@ -203,8 +203,8 @@ class Metadata {
   MoveCounts move_counts_;
 };
 
-// Returns an error unless the cluster's version lets its sizes change. The leader must check this
-// before it proposes such a command, because an older coordinator would stop at it.
+// Returns an error unless the cluster's version lets its sizes change. The leader of an outdated
+// cluster checks this before it proposes such a command, at which an older release would stop.
 CommandOutcome CheckElastic(const Metadata& metadata);
 
 // Returns the number of partitions that a cluster with FormationPlan.splits_for_nodes has at least.

@@ -7,7 +7,6 @@
 #include "absl/strings/str_join.h"
 #include "common/base/status.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -177,8 +176,7 @@ void MetadataCopies::MakeImage(std::vector<std::string> coordinators) {
   image_ = orders.SerializeAsString();
   changes_.clear();
   change_bytes_ = 0;
-  followed_ =
-      HasFeature(metadata.cluster_version(), feature::kSmallReports) ? copy.stamp().revision() : 0;
+  followed_ = copy.stamp().revision();
   made_ = clock_.Now();
 }
 

@@ -4,7 +4,7 @@
 // newest copy among the nodes is therefore a committed state after which no decision has taken
 // effect, and a recovery can continue from it as a new leader continues from the log.
 //
-// From cluster version 9, a copy is an image and the commands since. A new image replaces them once
+// A copy is an image and the commands since. A new image replaces them once
 // they are as large, so a change costs about twice its own size. A recovery replays the commands.
 //
 // Threads: the control executor.

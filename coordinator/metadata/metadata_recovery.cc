@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/process/features.h"
 #include "coordinator/metadata/metadata.h"
+#include "coordinator/metadata/replay_gates.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -37,7 +37,7 @@ CommandOutcome Metadata::RecordProgress(const v1::RecordProgress& command) {
 }
 
 CommandOutcome Metadata::ApplyRecovery(const v1::Command& command) {
-  if (!HasFeature(cluster_version_, feature::kDisputes))
+  if (!HasFeature(cluster_version_, replay::kDisputes))
     return {v1::ERROR_VERSION, "this command needs cluster version 9"};
   if (command.has_forget_split()) return ForgetSplit(command.forget_split());
   if (command.has_discard_stream()) return catalog_.DiscardStream(command.discard_stream());
@@ -134,15 +134,15 @@ void Metadata::SkipLostCommands() {
   catalog_.SkipIds(kRecoverySkippedIds);
   last_node_ += kSkippedNodeIds;
   version_ += kSkippedMapVersions;
-  if (HasFeature(cluster_version_, feature::kSplits)) {
+  if (HasFeature(cluster_version_, replay::kSplits)) {
     last_partition_ = std::max<uint64_t>(last_partition_, plan_.partitions()) + kRecoverySkippedIds;
     removed_before_ = version_;
   }
   for (auto& [id, record] : nodes_) Changed(record);
   for (auto& [id, record] : partitions_) Changed(record);
-  if (HasFeature(cluster_version_, feature::kIndexes)) catalog_.Republish(version_);
+  if (HasFeature(cluster_version_, replay::kIndexes)) catalog_.Republish(version_);
   if (roster_version_ != 0) RosterChanged();
-  if (!HasFeature(cluster_version_, feature::kMetadataCopies)) return;
+  if (!HasFeature(cluster_version_, replay::kMetadataCopies)) return;
   // From now on, every copy that the nodes have counts as an older one.
   leaderships_.clear();
   revision_ += kSkippedRevisions;

@@ -4,13 +4,13 @@
 #include <vector>
 
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "coordinator/metadata/metadata.h"
+#include "coordinator/metadata/replay_gates.h"
 
 namespace ringleader::coordinator {
 
 CommandOutcome Metadata::ApplyShards(const v1::Command& command) {
-  if (!HasFeature(cluster_version_, feature::kClosingShards))
+  if (!HasFeature(cluster_version_, replay::kClosingShards))
     return {v1::ERROR_VERSION, "this command needs cluster version 10"};
   if (command.has_age_shards()) {
     AgeShards(command.age_shards());

@@ -5,8 +5,8 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "coordinator/metadata/metadata.h"
+#include "coordinator/metadata/replay_gates.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -24,10 +24,10 @@ CommandOutcome TooManyVoters() {
 }  // namespace
 
 CommandOutcome CheckElastic(const Metadata& metadata) {
-  const absl::Status usable = RequireFeature(metadata.cluster_version(), feature::kResizing,
-                                             "changes of the replicas and coordinators");
-  if (usable.ok()) return {};
-  return {v1::ERROR_INVALID, std::string(usable.message())};
+  if (HasFeature(metadata.cluster_version(), replay::kResizing)) return {};
+  return {v1::ERROR_INVALID,
+          "the coordinators cannot change below cluster version 7. Start a lost one with an empty "
+          "directory"};
 }
 
 uint32_t PartitionsForNodes(size_t nodes, size_t replicas) {

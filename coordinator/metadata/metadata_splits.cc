@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/process/features.h"
 #include "coordinator/metadata/metadata.h"
+#include "coordinator/metadata/replay_gates.h"
 
 namespace ringleader::coordinator {
 
@@ -35,7 +35,7 @@ uint64_t Metadata::AddChild(const v1::PartitionRecord& parent, uint64_t first_to
 // A sealed partition serves nothing, so kPartitionsMax does not refuse this command. It limits the
 // directives to seal instead.
 CommandOutcome Metadata::Split(const v1::FinishSplit& command, int64_t time_ms) {
-  if (!HasFeature(cluster_version_, feature::kSplits))
+  if (!HasFeature(cluster_version_, replay::kSplits))
     return {v1::ERROR_VERSION, "splits need cluster version 6"};
   const auto found = partitions_.find(command.partition());
   if (found == partitions_.end() ||
@@ -61,8 +61,8 @@ CommandOutcome Metadata::Split(const v1::FinishSplit& command, int64_t time_ms) 
   split.set_last_table(catalog_.last_id());
   split.set_time_ms(time_ms);
   split.set_epoch(range.epoch());
-  if (HasFeature(cluster_version_, feature::kClosingShards)) StartChildShards(range, split);
-  if (HasFeature(cluster_version_, feature::kTrimmedRecords)) {
+  if (HasFeature(cluster_version_, replay::kClosingShards)) StartChildShards(range, split);
+  if (HasFeature(cluster_version_, replay::kTrimmedRecords)) {
     split.set_map_version(version_);
   } else {
     removed_before_ = version_;

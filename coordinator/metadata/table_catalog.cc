@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/process/features.h"
+#include "coordinator/metadata/replay_gates.h"
 #include "coordinator/metadata/table_definition.h"
 #include "jobs/regions/settings.h"
 #include "model/error.h"
@@ -187,13 +188,13 @@ CommandOutcome ChangeReplication(const v1::UpdateTableRequest& command, uint32_t
     const bool is_followed = command.create_indexes_size() > 0 ||
                              command.delete_indexes_size() > 0 || command.has_expiry_attribute();
     if (!is_followed || schema.replication().id() == 0) return {};
-    regions::NoteSettingsChange(command, HasFeature(cluster_version, feature::kRegionRepair),
+    regions::NoteSettingsChange(command, HasFeature(cluster_version, replay::kRegionRepair),
                                 schema);
     return {};
   }
   if (table.state() != v1::TABLE_STATE_ACTIVE && table.restore().empty()) return OutdatedStep();
   // The partitions need not know which members are unavailable.
-  if (HasFeature(cluster_version, feature::kRegionRepair) &&
+  if (HasFeature(cluster_version, replay::kRegionRepair) &&
       !std::ranges::equal(command.replication().unavailable(),
                           schema.replication().unavailable())) {
     *schema.mutable_replication()->mutable_unavailable() = command.replication().unavailable();
@@ -220,34 +221,34 @@ bool MayHoldUnsentWrites(const v1::Table& table) {
 }  // namespace
 
 CommandOutcome TableCatalog::CheckVersion(const v1::Command& command, uint32_t cluster_version) {
-  if (!HasFeature(cluster_version, feature::kStreams) && NeedsStreamVersion(command)) {
-    return NeedsVersion("streams, backups, large items and size limits", feature::kStreams,
+  if (!HasFeature(cluster_version, replay::kStreams) && NeedsStreamVersion(command)) {
+    return NeedsVersion("streams, backups, large items and size limits", replay::kStreams,
                         cluster_version);
   }
-  if (!HasFeature(cluster_version, feature::kJobRecords) && command.update_table().fence_restore())
-    return NeedsVersion("resumed restores", feature::kJobRecords, cluster_version);
+  if (!HasFeature(cluster_version, replay::kJobRecords) && command.update_table().fence_restore())
+    return NeedsVersion("resumed restores", replay::kJobRecords, cluster_version);
   const v1::UpdateTableRequest& update = command.update_table();
-  if (!HasFeature(cluster_version, feature::kLeanBackups) &&
+  if (!HasFeature(cluster_version, replay::kLeanBackups) &&
       (update.archive_view() != v1::STREAM_VIEW_NONE || !update.begin_restore().empty() ||
        (update.fence_restore() && update.has_stream_view()))) {
     return NeedsVersion("archives of one image and restores into existing tables",
-                        feature::kLeanBackups, cluster_version);
+                        replay::kLeanBackups, cluster_version);
   }
   const auto is_of_vectors = [](const v1::Index& index) {
     return index.has_vector() || index.paced();
   };
-  if (!HasFeature(cluster_version, feature::kVectorIndexes) &&
+  if (!HasFeature(cluster_version, replay::kVectorIndexes) &&
       (std::ranges::any_of(update.create_indexes(), is_of_vectors) ||
        std::ranges::any_of(command.create_table().schema().indexes(), is_of_vectors))) {
-    return NeedsVersion("vector indexes", feature::kVectorIndexes, cluster_version);
+    return NeedsVersion("vector indexes", replay::kVectorIndexes, cluster_version);
   }
-  if (HasFeature(cluster_version, feature::kIndexes)) return {};
+  if (HasFeature(cluster_version, replay::kIndexes)) return {};
   const v1::AddTable& added = command.create_table();
   const bool is_plain = added.schema().indexes().empty() &&
                         added.schema().expiry_attribute().empty() && !added.deletion_protection() &&
                         added.settings().empty() && added.request_id() == 0;
   if (is_plain && !command.has_update_table() && !command.has_finish_table_update()) return {};
-  return NeedsVersion("indexes, expiry, table settings and table updates", feature::kIndexes,
+  return NeedsVersion("indexes, expiry, table settings and table updates", replay::kIndexes,
                       cluster_version);
 }
 
@@ -456,7 +457,7 @@ CommandOutcome TableCatalog::FinishDeletion(const v1::EndTableStep& command, uin
       table.schema_version() != command.schema_version()) {
     return OutdatedStep();
   }
-  if (HasFeature(cluster_version, feature::kResourcePolicies)) streams_.KeepOwner(table);
+  if (HasFeature(cluster_version, replay::kResourcePolicies)) streams_.KeepOwner(table);
   ids_by_name_.erase(table.name());
   tables_.erase(found);
   deleted_[++map_version] = command.table();

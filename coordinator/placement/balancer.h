@@ -108,7 +108,7 @@ class Balancer {
   void OrderCreation(Round& round, const v1::PartitionRecord& record) const;
   void OrderDestruction(Round& round) const;
   static bool AreAllWell(const Round& round, const v1::PartitionRecord& record);
-  bool ReplaceOutvotedLeader(Round& round, const Divergence& divergence);
+  void ReplaceOutvotedLeader(Round& round, const Divergence& divergence);
   void OrderRebuilding(Round& round);
   void MendBadFiles(Round& round);
   void RepairDamage(Round& round, const v1::PartitionRecord& record);

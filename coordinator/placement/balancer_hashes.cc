@@ -10,7 +10,6 @@
 // from a leader whose files have just been verified. Without an intact replica, they are merged.
 #include <algorithm>
 
-#include "common/process/features.h"
 #include "coordinator/placement/balancer_round.h"
 
 namespace ringleader::coordinator {
@@ -39,21 +38,20 @@ bool Balancer::HasDifferingReplicas(const Round& round, uint64_t partition) cons
   return round.diverged.contains(partition) || disputes_.Contains(partition);
 }
 
-// Returns true if the leader is one of the outvoted replicas. It serves wrong data, a rebuilt
-// replica would copy it, and its node refuses to rebuild a leader, so it must step down first.
-bool Balancer::ReplaceOutvotedLeader(Round& round, const Divergence& divergence) {
+// An outvoted leader serves wrong data, a rebuilt replica would copy it, and its node refuses to
+// rebuild a leader, so it must step down first.
+void Balancer::ReplaceOutvotedLeader(Round& round, const Divergence& divergence) {
   const auto is_odd = [&divergence](uint64_t node) {
     return std::ranges::count(divergence.odd, node, &Divergence::Holder::node) > 0;
   };
   const auto led = round.leaders.find(divergence.partition);
-  if (led == round.leaders.end() || !is_odd(led->second.node)) return false;
+  if (led == round.leaders.end() || !is_odd(led->second.node)) return;
   for (const Divergence::Holder& holder : divergence.all) {
     if (is_odd(holder.node) || !IsHealthyVoter(round, divergence.partition, holder.replica))
       continue;
     OrderTransfer(round, divergence.partition, holder.node);
     break;
   }
-  return true;
 }
 
 void Balancer::OrderRebuilding(Round& round) {
@@ -63,20 +61,10 @@ void Balancer::OrderRebuilding(Round& round) {
   for (const Divergence& divergence : divergences) {
     if (divergence.odd.empty()) continue;
     round.diverged.insert(divergence.partition);
-    const bool is_leader_odd = ReplaceOutvotedLeader(round, divergence);
+    ReplaceOutvotedLeader(round, divergence);
     // Once the replica has recorded the verdict, it is repaired like any damaged one.
-    if (HasFeature(round.metadata.cluster_version(), feature::kDisputes)) {
-      for (const Divergence::Holder& odd : divergence.odd)
-        *round.decision.orders[odd.node].add_outvoted() = VerdictOn(divergence, odd);
-      continue;
-    }
-    if (is_leader_odd) continue;
-    const v1::PartitionRecord& record = round.metadata.partitions().at(divergence.partition);
-    if (record.has_move()) continue;
-    const Divergence::Holder& odd = divergence.odd.front();
-    if (!AreAllWell(round, record)) continue;
-    *round.decision.orders[odd.node].add_rebuild() = VerdictOn(divergence, odd);
-    round.rebuilt.insert(divergence.partition);
+    for (const Divergence::Holder& odd : divergence.odd)
+      *round.decision.orders[odd.node].add_outvoted() = VerdictOn(divergence, odd);
   }
 }
 
@@ -87,9 +75,8 @@ bool Balancer::IsFrozen(const v1::PartitionRecord& record) const {
 void Balancer::MendBadFiles(Round& round) {
   for (const auto& [id, record] : round.metadata.partitions()) {
     if (!disputes_.Contains(id)) {
-      if (!round.rebuilt.contains(id) && !record.has_recovery()) RepairDamage(round, record);
-    } else if (IsFrozen(record) &&
-               HasFeature(round.metadata.cluster_version(), feature::kDisputes)) {
+      if (!record.has_recovery()) RepairDamage(round, record);
+    } else if (IsFrozen(record)) {
       for (const v1::Replica& replica : record.wish())
         round.decision.orders[replica.node()].add_disputed(id);
     }
@@ -115,15 +102,14 @@ void Balancer::RepairDamage(Round& round, const v1::PartitionRecord& record) {
     }
   }
   if (damaged_node == 0) return;
-  const bool can_merge = HasFeature(round.metadata.cluster_version(), feature::kDisputes);
   if (!has_leader || !led->second.report->bad_file().empty()) {
     // An intact replica that is behind may need a snapshot, which a damaged leader does not send.
-    if (can_merge && !is_intact_current) return OrderMerge(round, record);
+    if (!is_intact_current) return OrderMerge(round, record);
     if (intact_node != 0) OrderTransfer(round, id, intact_node);
     return;
   }
   if (record.has_move() || !AreAllWell(round, record)) return;
-  if (can_merge && !led->second.report->verified())
+  if (!led->second.report->verified())
     return round.decision.orders[led->second.node].add_verify(id);
   const v1::ReplicaReport& damaged = *round.Replica(damaged_node, id);
   v1::RebuildReplica& directive = *round.decision.orders[damaged_node].add_rebuild();

@@ -23,7 +23,6 @@ struct Balancer::Round {
   std::set<uint64_t> planned;    // partitions whose move begins now
   std::set<uint64_t> splitting;  // partitions that are sealed, or are asked to seal now
   std::set<uint64_t> diverged;   // partitions of which a replica differs from the majority
-  std::set<uint64_t> rebuilt;    // partitions of which a replica is ordered to be rebuilt now
 
   const v1::ReplicaReport* Replica(uint64_t node, uint64_t partition) const {
     const auto found = seen.find(node);

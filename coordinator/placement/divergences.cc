@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "common/process/features.h"
 #include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
@@ -79,7 +78,6 @@ void Disputes::Load(const Metadata& metadata, const Instant& now) {
 }
 
 void Disputes::AddCommands(const Metadata& metadata, std::vector<v1::Command>& commands) const {
-  if (!HasFeature(metadata.cluster_version(), feature::kDisputes)) return;
   for (const auto& [id, record] : metadata.partitions()) {
     if (!record.has_dispute() && !Contains(id)) continue;
     const Dispute dispute = Contains(id) ? disputes_.at(id) : Dispute();
@@ -98,13 +96,9 @@ void Disputes::AddCommands(const Metadata& metadata, std::vector<v1::Command>& c
   }
 }
 
-// A forked replica opens again only if a recovery has chosen it, or under an older release, which
-// ignores its ban.
+// A forked replica opens again only if a recovery has chosen it.
 void Disputes::RecordForks(const Metadata& metadata, const Observations& seen) {
   for (const auto& [node, host] : seen) {
-    const v1::NodeRecord* const record = metadata.FindNode(node);
-    const bool knows_forks =
-        record != nullptr && HasFeature(record->node().versions().newest(), feature::kDisputes);
     for (const auto& [partition, report] : host.replicas) {
       const auto is_it = [id = report.replica()](const Divergence::Holder& holder) {
         return holder.replica == id;
@@ -114,8 +108,7 @@ void Disputes::RecordForks(const Metadata& metadata, const Observations& seen) {
         if (!dispute.is_fork) dispute = {.is_fork = true};
         if (std::ranges::none_of(dispute.holders, is_it))
           dispute.holders.push_back({node, report.replica()});
-      } else if (knows_forks && Contains(partition) && disputes_[partition].is_fork &&
-                 report.failure().empty()) {
+      } else if (Contains(partition) && disputes_[partition].is_fork && report.failure().empty()) {
         std::erase_if(disputes_[partition].holders, is_it);
       }
     }

@@ -4,7 +4,6 @@
 #include <set>
 
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "coordinator/placement/balancer.h"
 
 namespace ringleader::coordinator {
@@ -29,9 +28,7 @@ uint64_t OldestStream(const Metadata& metadata, int64_t time_ms) {
 
 std::vector<uint64_t> FindOldSplits(const Metadata& metadata, const Observations& seen,
                                     int64_t before_ms) {
-  if (metadata.splits().empty() ||
-      !HasFeature(metadata.cluster_version(), feature::kTrimmedRecords))
-    return {};
+  if (metadata.splits().empty()) return {};
   std::set<uint64_t> needed;
   for (const auto& [id, record] : metadata.nodes()) {
     if (record.node().state() == v1::NODE_STATE_REMOVED ||

@@ -47,7 +47,7 @@ std::string HowToGiveUp(uint64_t partition) {
                       ".* out of the node's data directory and restart the node.");
 }
 
-// Only the node can know that a replica's data is gone. An older release never says so.
+// Only the node can know that a replica's data is gone.
 std::string CureOf(const v1::ReplicaReport& report) {
   if (report.failure().empty() || report.state_missing()) return "";
   // The failure of a closed replica begins with its status code.

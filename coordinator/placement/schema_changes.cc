@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "common/process/features.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -52,8 +51,7 @@ struct SchemaChanges::Round {
     v1::NodeOrders& orders = decision.orders[node];
     size_t& bytes = directive_bytes[node];
     size_t& shared = shared_partitions[node];
-    if (HasFeature(metadata.cluster_version(), feature::kSmallReports) &&
-        !orders.schema().empty() && orders.schema().rbegin()->table().id() == definition.id()) {
+    if (!orders.schema().empty() && orders.schema().rbegin()->table().id() == definition.id()) {
       ++shared;
       return orders.mutable_schema()->rbegin()->add_more_partitions(partition);
     }

@@ -27,7 +27,7 @@ class SchemaChanges {
   // Bounds the definitions in one message to a node. The others follow when these are applied.
   static constexpr size_t kDirectiveBytesMax = size_t{8} << 20;
   static constexpr int kDirectivesMax = 10'000;
-  // From cluster version 9, one directive names many partitions. This bounds their sum.
+  // One directive names many partitions. This bounds their sum.
   static constexpr size_t kSharedPartitionsMax = 100'000;
 
   // The least times from the creation of a paced index until its table, and then the index, are

@@ -4,7 +4,6 @@
 #include <cstdlib>
 #include <utility>
 
-#include "common/process/features.h"
 #include "coordinator/placement/balancer.h"
 
 namespace ringleader::coordinator {
@@ -45,7 +44,6 @@ bool ShardPlanner::IsPeriodOver(int64_t began_ms, int64_t wall_ms) const {
 Decision ShardPlanner::Decide(const Metadata& metadata, const Observations& seen,
                               const Instant& now, int64_t wall_ms) {
   Decision decision;
-  if (!HasFeature(metadata.cluster_version(), feature::kClosingShards)) return decision;
   // The first period of a cluster's only stream is a whole one.
   const std::optional<int64_t> enabled_ms = OldestEnabledMs(metadata);
   const bool closes = enabled_ms.has_value() && IsPeriodOver(*enabled_ms, wall_ms);

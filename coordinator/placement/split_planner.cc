@@ -8,7 +8,6 @@
 #include "client/protocol/split_reason.h"
 #include "common/base/logging.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
@@ -73,12 +72,6 @@ void SplitPlanner::Reset() {
 
 absl::Status SplitPlanner::Request(const Metadata& metadata, const Observations& seen,
                                    const v1::SplitPartitionRequest& request, const Instant& now) {
-  if (!HasFeature(metadata.cluster_version(), feature::kSplits)) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("splits need cluster version ", feature::kSplits.version,
-                     ", and the cluster is at version ", metadata.cluster_version(),
-                     ". Run `ringctl cluster version --raise`"));
-  }
   const uint64_t id = request.partition();
   if (metadata.splits().contains(id)) return absl::OkStatus();
   const auto found = metadata.partitions().find(id);
@@ -153,7 +146,6 @@ v1::SealPartition SplitPlanner::Directive(const v1::Partition& partition, const 
 void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
                           const PartitionLeaders& leaders, const Disputes& disputes,
                           const Instant& now, Decision& decision, std::set<uint64_t>& splitting) {
-  if (!HasFeature(metadata.cluster_version(), feature::kSplits)) return;
   std::erase_if(requests_, [&](const auto& each) {
     return WaiterElapsed(each.second.since, now) >= kSplitRequestLasts;
   });
@@ -176,8 +168,7 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
       command.set_partition(id);
       command.set_expected_plan_version(record.plan_version());
       *command.mutable_seal() = leader.report->seal();
-      if (ordered_.contains(id) && HasFeature(metadata.cluster_version(), feature::kSplitReasons))
-        command.set_reason(ordered_.at(id));
+      if (ordered_.contains(id)) command.set_reason(ordered_.at(id));
       continue;
     }
     if (disputes.Contains(id) && !requests_.contains(id)) continue;

@@ -222,7 +222,7 @@ absl::StatusOr<std::shared_ptr<const std::string>> LostMetadata::ContentsToResto
   const bool is_raised = offer_.formation != own.plan().formation() &&
                          contents.image().cluster_version() < own.cluster_version() &&
                          !HasFeature(own.cluster_version(), feature::kKeptVersion);
-  if (is_raised || !CheckElastic(own).ok()) {
+  if (is_raised) {
     return absl::FailedPreconditionError(
         "upgrade all coordinators first, and start them with empty directories");
   }

@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/crc32c.h"
-#include "common/process/features.h"
 #include "coordinator/bootstrap/formation.h"
 #include "coordinator/placement/quorum_recovery.h"
 #include "model/item_codec.h"
@@ -120,13 +119,6 @@ void Recovery::RecoverPartitions(const v1::RecoverRequest& request, const Done& 
   if (!plan->command.partitions().empty()) response.set_fingerprint(FingerprintOf(response));
   if (request.confirm().empty()) return done(response);
   if (request.confirm() != response.fingerprint()) return done(PlanHasChanged());
-  if (!HasFeature(metadata.cluster_version(), feature::kQuorumRecovery)) {
-    return done(RecoveryRefused(
-        v1::ERROR_VERSION,
-        absl::StrCat("recovery needs cluster version ", feature::kQuorumRecovery.version,
-                     ". Remove the lost nodes with `ringctl node remove --force`, "
-                     "then run `ringctl cluster version --raise`")));
-  }
   v1::Command command;
   *command.mutable_recover_partitions() = plan->command;
   response.set_started(true);

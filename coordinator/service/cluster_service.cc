@@ -20,8 +20,6 @@
 #include "coordinator/metadata/table_definition.h"
 #include "coordinator/metadata/trigger_methods.h"
 #include "coordinator/service/services.h"
-#include "jobs/regions/settings.h"
-#include "jobs/runner/record_keys.h"
 #include "model/encryption_query.h"
 #include "model/large_items.h"
 
@@ -279,16 +277,6 @@ v1::TableResponse RefusedTable(const v1::Outcome& outcome) {
   return response;
 }
 
-absl::Status CheckRegions(const v1::UpdateTableRequest& update, const Metadata& metadata) {
-  const v1::TableRecord* const table = metadata.FindTable(update.name());
-  if (table == nullptr) return absl::OkStatus();
-  const auto& records = metadata.jobs().records();
-  const auto stored = records.find(jobs::kLinksKeyPrefix + update.name());
-  v1::ReplicaLinks links;
-  if (stored != records.end() && !links.ParseFromString(stored->second.value())) links.Clear();
-  return regions::CheckPeersCanFollow(update, table->table(), links);
-}
-
 // Returns the response of an earlier attempt of the call, if that has succeeded.
 std::optional<v1::TableResponse> RepeatedResponse(const v1::TableCall& call, absl::string_view name,
                                                   const Metadata& metadata) {
@@ -304,19 +292,7 @@ std::optional<v1::TableResponse> RepeatedResponse(const v1::TableCall& call, abs
 }  // namespace
 
 void ClusterService::ProposeTable(v1::Command command, TableDone done) {
-  if (director_.store().leads()) {
-    const CommandOutcome allowed =
-        TableCatalog::CheckVersion(command, director_.store().metadata().cluster_version());
-    if (!allowed.ok()) return done(RefusedTable(OutcomeOf(allowed)));
-    const absl::Status followed =
-        CheckRegions(command.update_table(), director_.store().metadata());
-    if (!followed.ok())
-      return done(
-          RefusedTable(OutcomeOf({v1::ERROR_UNAVAILABLE, std::string(followed.message())})));
-  }
-  if (HasFeature(director_.store().metadata().cluster_version(), feature::kStreams)) {
-    command.set_time_ms(clock_.WallMicros() / 1000);
-  }
+  command.set_time_ms(clock_.WallMicros() / 1000);
   if (!HasFeature(director_.store().metadata().cluster_version(), feature::kCallReceipts))
     command.clear_table_call();
   auto respond = [this, done, call = command.table_call(),
@@ -351,10 +327,7 @@ void ClusterService::CreateTable(const v1::CreateTableRequest& request, TableDon
   added.set_deletion_protection(request.deletion_protection());
   added.set_settings(request.settings());
   added.set_restore(request.restore());
-  // A plain table must remain possible on an older cluster, which cannot record the request id.
-  if (HasFeature(director_.store().metadata().cluster_version(), feature::kIndexes)) {
-    added.set_request_id(request.request_id());
-  }
+  added.set_request_id(request.request_id());
   if (request.has_call()) *command.mutable_table_call() = request.call();
   ProposeTable(std::move(command), std::move(done));
 }
@@ -608,13 +581,6 @@ void ClusterService::SplitPartition(const v1::SplitPartitionRequest& request, Ad
 }
 
 void ClusterService::DiscardStream(const v1::DiscardStreamRequest& request, AdminDone done) {
-  // An older coordinator would stop at the command.
-  if (director_.store().leads() &&
-      !HasFeature(director_.store().metadata().cluster_version(), feature::kDiscardedStreams)) {
-    return done(Refusal(
-        v1::ERROR_VERSION,
-        "discarding a stream needs cluster version 9; run `ringctl cluster version --raise`"));
-  }
   v1::Command command;
   command.set_discard_stream(request.stream());
   ProposeAdmin(std::move(command), std::move(done));

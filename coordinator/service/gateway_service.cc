@@ -6,7 +6,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/net/unary_server.h"
-#include "common/process/features.h"
 #include "coordinator/health/scrape_targets.h"
 #include "coordinator/health/usage.h"
 #include "ringleader/audit/v1/relay.pb.h"
@@ -70,9 +69,7 @@ void GatewayService::PassOn(Hop hop, const std::string& method, Request request,
 
 void GatewayService::FollowLeader() {
   const std::string leader = RedirectionToLeader(director_);
-  if (director_.store().leads() || leader.empty() ||
-      !HasFeature(director_.store().metadata().cluster_version(), feature::kGatewayLists))
-    return;
+  if (director_.store().leads() || leader.empty()) return;
   client_.Call(leader, absl::StrCat(kReportsPrefix, "List"), "", {.timeout = kReportPassOnTimeout},
                [this](const absl::StatusOr<std::string>& answer) {
                  v1::GatewayList list;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "coordinator/metadata/server_labels.h"
 #include "serving/activity/inspector.h"
 
@@ -24,8 +23,6 @@ v1::InspectResponse InspectionRefused(v1::Error error, const std::string& messag
 }  // namespace
 
 void Inspections::Start(const v1::InspectRequest& request, Done done) {
-  if (!HasFeature(director_.store().metadata().cluster_version(), feature::kInspections))
-    return done(InspectionRefused(v1::ERROR_INVALID, "this call needs cluster version 8"));
   if (request.ByteSizeLong() > kInspectRequestBytesMax)
     return done(
         InspectionRefused(v1::ERROR_INVALID, "the table name or the request id is too long"));

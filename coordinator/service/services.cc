@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/net/call_relay.h"
 #include "common/net/unary_server.h"
-#include "common/process/features.h"
 #include "coordinator/control/leader_route.h"
 #include "coordinator/control/opening.h"
 #include "coordinator/metadata/former_addresses.h"
@@ -189,11 +188,8 @@ void MembershipService::Register(const v1::RegisterRequest& request, const Regis
   director_.BeginRegistration(request.address());
   v1::Command command;
   *command.mutable_register_node() = request;
-  // A cluster that is still being founded has no version yet. The metadata checks it again.
   const Metadata& metadata = director_.store().metadata();
-  if ((metadata.formed() && !HasFeature(metadata.cluster_version(), feature::kServerNames)) ||
-      !IsServerName(request.name()))
-    command.mutable_register_node()->clear_name();
+  if (!IsServerName(request.name())) command.mutable_register_node()->clear_name();
   // Every release refuses a logged registration whose range lacks the cluster's version.
   const bool is_outdated = director_.store().is_outdated();
   if (is_outdated && request.versions().oldest() == director_.store().oldest_version())

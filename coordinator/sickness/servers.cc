@@ -21,8 +21,8 @@ void SetTimes(const Instant& heard, const Instant& steady_since, const Instant& 
                      WaiterElapsed(steady_since, now) >= kServerSteadyAfter;
 }
 
-// An older build reports only `unreachable`, which lists the links that have failed for some
-// seconds. A gateway's last report outlives it, so only those count of a gateway too.
+// `unreachable` lists the links that have failed for some seconds. A gateway's last report outlives
+// it, so only those count of a gateway.
 void TakeLinks(const ServerId& id, const v1::ProcessState& state,
                const std::map<std::string, ServerId>& by_address, Server& server) {
   for (const v1::Link& link : state.links()) {

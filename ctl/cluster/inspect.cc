@@ -4,7 +4,6 @@
 #include "client/errors.h"
 #include "common/base/status.h"
 #include "common/net/coordinator_calls.h"
-#include "common/process/features.h"
 
 namespace ringleader::ctl {
 
@@ -44,16 +43,9 @@ absl::Status AwaitMapOfStatus(const Context& context, client::Connection& connec
                    "the coordinator has an outdated map; name another one in --coordinators");
 }
 
-// An older coordinator lacks the method, and the call would only time out.
 absl::StatusOr<meta::InspectResponse> Inspect(client::Connection& connection,
                                               const meta::InspectRequest& request) {
-  ASSIGN_OR_RETURN(const auto status,
-                   connection.Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
-  if (HasFeature(status.cluster_version(), feature::kInspections))
-    return connection.Administer<meta::InspectResponse>(kInspectMethod, request);
-  return MakeError(ErrorKind::kValidation,
-                   "the reports of the servers need cluster version 8: upgrade every process, then "
-                   "run `ringctl cluster version --raise`");
+  return connection.Administer<meta::InspectResponse>(kInspectMethod, request);
 }
 
 }  // namespace ringleader::ctl

@@ -17,7 +17,6 @@ absl::StatusOr<coordinator::v1::StatusResponse> StatusOfOneCluster(
 absl::Status AwaitMapOfStatus(const Context& context, client::Connection& connection,
                               const coordinator::v1::StatusResponse& status);
 
-// Fails with the next step if the cluster version is too old.
 absl::StatusOr<coordinator::v1::InspectResponse> Inspect(
     client::Connection& connection, const coordinator::v1::InspectRequest& request);
 

@@ -8,7 +8,6 @@
 #include "absl/strings/str_join.h"
 #include "client/errors.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "common/process/server_name.h"
 
 namespace ringleader::ctl {
@@ -21,14 +20,9 @@ std::string NameOfNode(const meta::StatusResponse& status, uint64_t id) {
   return found == status.nodes().end() ? "" : found->name();
 }
 
-absl::Status UnknownServer(const meta::StatusResponse& status, absl::string_view kind,
-                           const std::string& word) {
-  const bool lacks_names =
-      IsServerName(word) && !HasFeature(status.cluster_version(), feature::kServerNames);
-  return MakeError(
-      ErrorKind::kNotFound,
-      absl::StrCat("there is no ", kind, " ", word, "; `ringctl ", kind, " list` shows them",
-                   lacks_names ? ". Names need `ringctl cluster version --raise`" : ""));
+absl::Status UnknownServer(absl::string_view kind, const std::string& word) {
+  return MakeError(ErrorKind::kNotFound, absl::StrCat("there is no ", kind, " ", word,
+                                                      "; `ringctl ", kind, " list` shows them"));
 }
 
 absl::Status AmbiguousServer(absl::string_view kind, const std::string& word,
@@ -67,7 +61,7 @@ absl::StatusOr<uint64_t> FindNode(const meta::StatusResponse& status, const std:
   if (members.size() > 1) return AmbiguousServer("node", word, members);
   if (!members.empty()) return members.front();
   if (removed != 0) return removed;
-  return UnknownServer(status, "node", word);
+  return UnknownServer("node", word);
 }
 
 absl::StatusOr<uint64_t> FindNode(client::Connection& connection, const std::string& word) {
@@ -83,7 +77,7 @@ absl::StatusOr<uint64_t> FindCoordinator(const meta::StatusResponse& status,
   for (const meta::Coordinator& each : status.coordinators()) {
     if (each.name() == name) numbers.push_back(each.id() - 1);
   }
-  if (numbers.empty()) return UnknownServer(status, "coordinator", name);
+  if (numbers.empty()) return UnknownServer("coordinator", name);
   if (numbers.size() > 1) return AmbiguousServer("coordinator", name, numbers);
   return numbers.front() + 1;
 }

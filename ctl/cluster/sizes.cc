@@ -31,19 +31,11 @@ absl::StatusOr<meta::StatusResponse> AskStatus(client::Connection& connection) {
   return connection.Administer<meta::StatusResponse>("Status", meta::StatusRequest());
 }
 
-// An older coordinator would only say that it lacks the method.
 absl::Status RequestChange(client::Connection& connection, absl::string_view method,
                            const google::protobuf::MessageLite& request) {
-  ASSIGN_OR_RETURN(const meta::StatusResponse status, AskStatus(connection));
-  if (!status.has_tolerance()) {
-    return MakeError(ErrorKind::kValidation,
-                     "the coordinators run an older release: upgrade every process, then run "
-                     "`ringctl cluster version --raise`");
-  }
   return connection.Administer<meta::AdminResponse>(method, request).status();
 }
 
-// A build that does not report the voters cannot change their number either.
 int CountResizing(const meta::StatusResponse& status) {
   return static_cast<int>(absl::c_count_if(status.partitions(), [](const auto& partition) {
     return partition.voters() != 0 && (partition.voters() != partition.replicas_wanted() ||

@@ -36,11 +36,9 @@ absl::StatusOr<const meta::Node*> FindNamedNode(const meta::StatusResponse& stat
 std::string StopObstacle(const meta::StatusResponse& status, const meta::Node& node) {
   if (node.state() == meta::NODE_STATE_REMOVED) return "";
   const auto check = std::ranges::find(status.stop_checks(), node.id(), &meta::StopCheck::node);
-  if (check != status.stop_checks().end()) return check->obstacle();
-  // The metadata leader runs an older release, as it may during an upgrade.
-  if (const Health health = HealthOf(status); !health.is_healthy()) return health.problems.front();
-  return status.partitions(0).replicas_wanted() < 3 ? "the partitions have fewer than 3 replicas"
-                                                    : "";
+  return check != status.stop_checks().end()
+             ? check->obstacle()
+             : "the metadata leader has not checked it. Upgrade the coordinators";
 }
 
 absl::Status CheckNodeCanStop(client::Connection& connection, const std::string& name) {

@@ -51,7 +51,7 @@ std::string SpaceText(const coordinator::v1::StatusResponse& status) {
   Table nodes({"disk of node", "tables", "indexes", "streams", "logs", "quarantine"});
   for (const coordinator::v1::NodeUsage& node : status.node_usage()) {
     const coordinator::v1::SpaceUse& space = node.space();
-    if (space.logs() == 0) continue;  // an older release reports none
+    if (space.logs() == 0) continue;  // the node has not reported yet
     nodes.Add({NodeCell(status, node.node()), SizeText(space.tables()), SizeText(space.indexes()),
                SizeText(space.streams()), SizeText(space.logs()), SizeText(space.quarantine())});
   }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/protocol/table_description.h"
 #include "common/base/status.h"
+#include "common/process/features.h"
 #include "ctl/frame/interruption.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/progress_bar.h"

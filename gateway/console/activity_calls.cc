@@ -4,7 +4,6 @@
 
 #include "access/key_visibility.h"
 #include "common/net/coordinator_calls.h"
-#include "common/process/features.h"
 #include "gateway/console/message_json.h"
 #include "gateway/dynamodb/call_access.h"
 #include "ringleader/coordinator/v1/cache_clients.pb.h"
@@ -47,10 +46,6 @@ void RunInspect(gateway::Worker& worker, const ConsoleCall& call, CallDone done)
   coordinator::v1::InspectRequest request;
   if (const absl::Status read = ReadCallBody(call, request); !read.ok()) return done(read);
   request.clear_metrics();
-  if (const uint32_t version = worker.cluster_version();
-      version != 0 && !HasFeature(version, feature::kInspections))
-    return done(dynamodb::ValidationError(
-        "This page needs cluster version 8; finish the upgrade of the cluster first"));
   auto finish = [call, reply = std::move(done)](absl::StatusOr<InspectResponse> response) mutable {
     if (!response.ok())
       return reply(dynamodb::ApiError(dynamodb::ErrorType::kServiceUnavailable,

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "common/process/features.h"
 #include "gateway/console/message_json.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
@@ -21,12 +20,6 @@ void RunListRegions(gateway::Worker& worker, const ConsoleCall& call, CallDone d
   if (call.caller != nullptr) {
     const absl::Status allowed = call.authorizer->Authorize(call.caller, kListRegions, {});
     if (!allowed.ok()) return done(dynamodb::AccessError(allowed));
-  }
-  // An older metadata leader lacks the service, and the call would only time out.
-  if (const uint32_t version = worker.cluster_version();
-      version != 0 && !HasFeature(version, feature::kGlobalTables)) {
-    return done(dynamodb::ValidationError(
-        "Regions need cluster version 7; finish the upgrade of the cluster first"));
   }
   auto finish = [authorizer = call.authorizer, caller = call.caller,
                  reply = std::move(done)](const absl::StatusOr<RegionResponse>& response) mutable {

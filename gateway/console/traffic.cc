@@ -6,7 +6,6 @@
 #include "absl/strings/strip.h"
 #include "common/env/random.h"
 #include "common/metrics/metric_text.h"
-#include "common/process/features.h"
 #include "gateway/console/message_json.h"
 #include "ringleader/coordinator/v1/gateways.pb.h"
 
@@ -47,7 +46,7 @@ void ReportTrafficPeriodically(gateway::DataDoor& door,
   worker.executor().PostAfter(kTrafficReportPeriod, [&door, collect, incarnation] {
     ReportTrafficPeriodically(door, collect, incarnation);
   });
-  if (!HasFeature(worker.cluster_version(), feature::kGateways)) return;
+  if (worker.formation() == 0) return;
   MetricSink sink;
   collect(sink);
   door.metrics().Collect(sink);
@@ -72,7 +71,7 @@ void ReportTraffic(gateway::DataDoor& door, std::function<void(MetricSink&)> col
 }
 
 void GetTrafficJson(gateway::Worker& worker, absl::AnyInvocable<void(const std::string&)> done) {
-  if (!HasFeature(worker.cluster_version(), feature::kGateways)) return done("null");
+  if (worker.formation() == 0) return done("null");
   worker.admin().Call<TrafficResponse>(
       "/ringleader.coordinator.v1.Gateways/GetTraffic", TrafficRequest(), kTrafficCallTimeout,
       [reply = std::move(done)](const absl::StatusOr<TrafficResponse>& response) mutable {

@@ -1,6 +1,5 @@
 // The data of the console's charts. Every process that serves clients reports its request counters
 // to the metadata leader, which keeps their recent history (coordinator/health/traffic_history.h).
-// Both calls need cluster version 7.
 #ifndef RINGLEADER_GATEWAY_CONSOLE_TRAFFIC_H_
 #define RINGLEADER_GATEWAY_CONSOLE_TRAFFIC_H_
 

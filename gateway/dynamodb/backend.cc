@@ -7,7 +7,6 @@
 #include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/sdk_call.h"
@@ -133,17 +132,6 @@ bool ReadsGlobalIndex(const data::v1::Request& request, const client::ClusterMap
 int64_t Backend::NowMs() const { return clock_.WallMicros() / 1000; }
 
 uint32_t Backend::ClusterVersion() const { return path_.cluster_version(); }
-
-absl::Status Backend::CheckHasTransactions() const {
-  return Require(feature::kTransactions, "Transactions and streams");
-}
-
-absl::Status Backend::Require(const Feature& needed, absl::string_view features) const {
-  const uint32_t version = path_.cluster_version();
-  if (version == 0) return ApiError(ErrorType::kServiceUnavailable, "The gateway is starting");
-  const absl::Status usable = RequireFeature(version, needed, features);
-  return usable.ok() ? usable : ValidationError(usable.message());
-}
 
 std::shared_ptr<Backend> Backend::For(std::shared_ptr<const CallAccess> access,
                                       bool is_caching) const {
@@ -328,38 +316,16 @@ void Backend::DescribeTableOrRecall(const std::string& name, Callback<meta::Tabl
   });
 }
 
-// During a rolling upgrade the metadata leader may run an older build. It would ignore the fields
-// that it does not know, and report success for a plain table.
-template <typename Request>
-void Backend::CallNewCatalog(absl::string_view method, Request request,
-                             Callback<meta::TableResponse> done) {
-  Callback<meta::StatusResponse> proceed =
-      [this, method, request = std::move(request),
-       done = std::move(done)](const absl::StatusOr<meta::StatusResponse>& status) mutable {
-        if (!status.ok()) return done(status.status());
-        const absl::Status usable =
-            RequireFeature(status->cluster_version(), feature::kIndexes,
-                           "Indexes, time to live, tags and table settings");
-        if (!usable.ok()) return done(ValidationError(usable.message()));
-        std::string name = request.name();
-        CallCatalog(method, std::move(name), std::move(request), std::move(done));
-      };
-  CallCatalog("Status", "", meta::StatusRequest(), std::move(proceed));
-}
-
 void Backend::CreateTable(meta::CreateTableRequest request, Callback<meta::TableResponse> done) {
   request.set_request_id(state_.NewRequestId());
-  if (!request.schema().indexes().empty() || request.deletion_protection() ||
-      !request.settings().empty()) {
-    return CallNewCatalog("CreateTable", std::move(request), std::move(done));
-  }
   std::string name = request.name();
   CallCatalog("CreateTable", std::move(name), std::move(request), std::move(done));
 }
 
 void Backend::UpdateTable(meta::UpdateTableRequest request, Callback<meta::TableResponse> done) {
   request.set_request_id(state_.NewRequestId());
-  CallNewCatalog("UpdateTable", std::move(request), std::move(done));
+  std::string name = request.name();
+  CallCatalog("UpdateTable", std::move(name), std::move(request), std::move(done));
 }
 
 void Backend::DeleteTable(meta::TableRequest request, Callback<meta::TableResponse> done) {

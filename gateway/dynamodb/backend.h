@@ -21,7 +21,6 @@
 #include "common/base/mutex.h"
 #include "common/env/executor.h"
 #include "common/env/random.h"
-#include "common/process/features.h"
 #include "dynamodb/tables/key_schema.h"
 #include "gateway/dynamodb/local_options.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
@@ -88,11 +87,6 @@ class Backend {
   // Returns the time of day. Operations use no other clock, so that the simulator can run them.
   int64_t NowMs() const;
 
-  // Returns an error unless the cluster has this version. `features` is a plural, such as "Tags".
-  absl::Status Require(const Feature& needed, absl::string_view features) const;
-  // Returns an error unless the cluster version has transactions and streams.
-  absl::Status CheckHasTransactions() const;
-
   // A canceled transaction is not an error here: `done` gets the response, which has the reasons.
   void Execute(data::v1::Request request, Callback<data::v1::Response> done);
   // Executes a Get, Query or Scan at the leader, where a lease makes a linearizable read as cheap
@@ -154,10 +148,6 @@ class Backend {
   template <typename Request, typename Response>
   void CallCatalog(absl::string_view method, std::string table, Request request,
                    Callback<Response> done);
-  // Calls a method only if the cluster version has indexes and settings.
-  template <typename Request>
-  void CallNewCatalog(absl::string_view method, Request request,
-                      Callback<meta::TableResponse> done);
 
   gateway::DataPath& path_;
   Clock& clock_;

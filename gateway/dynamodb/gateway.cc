@@ -15,6 +15,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
+#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/request/arn.h"
 #include "dynamodb/request/parser.h"

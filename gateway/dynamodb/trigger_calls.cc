@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
@@ -38,12 +37,6 @@ void CallTriggers(gateway::DataPath& path, TriggerCall call, Callback<meta::Trig
     if (!allowed.ok()) return done(AccessError(allowed));
     *call.request.mutable_caller()->mutable_identity() = call.caller->identity();
     *call.request.mutable_caller()->mutable_origin() = call.caller->origin();
-  }
-  // An older metadata leader lacks the service, and the call would only time out.
-  if (const uint32_t version = path.cluster_version();
-      version != 0 && !HasFeature(version, feature::kTriggers)) {
-    return done(ValidationError(
-        "Triggers need cluster version 7; finish the upgrade of the cluster first"));
   }
   auto finish = [authorizer = call.authorizer, audited = std::move(event),
                  reply = std::move(done)](absl::StatusOr<meta::TriggerResponse> response) mutable {

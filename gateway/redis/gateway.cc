@@ -205,7 +205,7 @@ void Gateway::CollectDatabases(MetricSink& sink) const {
     if (!state.exists && database != 0) continue;
     const MetricLabels labels = {{"database", std::to_string(database)}};
     std::optional<uint64_t> bytes = state.room.Bytes(kMetricSizeAgeMax, tasks_->clock.Now());
-    if (!bytes.has_value() && (state.limit() == 0 || state.is_estimated)) bytes = state.bytes;
+    if (!bytes.has_value() && state.limit() == 0) bytes = state.bytes;
     if (bytes.has_value()) {
       sink.Gauge(
           "ringleader_redis_used_bytes",

@@ -5,7 +5,6 @@
 
 #include "absl/strings/ascii.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "jobs/snapshot/page_merger.h"
 #include "model/large_items.h"
 
@@ -55,9 +54,7 @@ absl::StatusOr<coordinator::v1::Table> HoldTable(const JobContext& context,
   coordinator::v1::UpdateTableRequest update;
   update.set_archive(true);
   if (pins) update.set_backing_up(true);
-  ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View());
-  if (pins && !HasArchive(table) && HasFeature(view.cluster_version, feature::kLeanBackups))
-    update.set_archive_view(coordinator::v1::STREAM_VIEW_OLD_IMAGE);
+  if (pins && !HasArchive(table)) update.set_archive_view(coordinator::v1::STREAM_VIEW_OLD_IMAGE);
   return context.catalog.Update(table, std::move(update));
 }
 
@@ -114,8 +111,7 @@ absl::Status ReleaseTables(const JobContext& context) {
   for (const coordinator::v1::Table& table : view.tables) {
     JobStoreChange change;
     AddRelease(context, table, "", change);
-    if (HasFeature(view.cluster_version, feature::kLeanBackups) && !change.other.has_update_table())
-      DropOldImages(context, table, change);
+    if (!change.other.has_update_table()) DropOldImages(context, table, change);
     if (change.other.has_update_table())
       RETURN_IF_ERROR(context.catalog.Change(change.other).status());
   }

@@ -36,11 +36,6 @@ absl::Status MissingFile(const std::string& name) {
   return absl::DataLossError(absl::StrCat("the backup file ", name, " is missing"));
 }
 
-int64_t RestorableThrough(const v1::Manifest& manifest) {
-  const coordinator::v1::Backup& backup = manifest.backup();
-  return backup.state() == coordinator::v1::Backup::STATE_AVAILABLE ? backup.latest_us() : 0;
-}
-
 void NoteKey(uint32_t number, v1::Manifest& manifest) {
   if (number != 0 && !absl::c_linear_search(manifest.backup().keys(), number))
     manifest.mutable_backup()->add_keys(number);
@@ -115,7 +110,7 @@ absl::StatusOr<std::string> BackupFiles::Read(const std::string& name, uint32_t*
 }
 
 std::string BackupFiles::NextName() {
-  return absl::StrCat(absl::Hex(fence_.term, absl::kZeroPad12), fence_.is_durable ? "-" : "_",
+  return absl::StrCat(absl::Hex(fence_.term, absl::kZeroPad12), "-",
                       absl::Hex(++last_name_, absl::kZeroPad10));
 }
 
@@ -167,17 +162,6 @@ absl::StatusOr<v1::Manifest> BackupFiles::ReadManifest(const std::string& id, st
   return absl::NotFoundError(absl::StrCat("Backup not found: ", id.substr(0, 64)));
 }
 
-// Without a durable fence, a coordinator that was paused could replace its successor's manifest.
-absl::Status BackupFiles::CheckNotSetBack(const v1::Manifest& manifest) {
-  const absl::StatusOr<v1::Manifest> stored =
-      ReadNamedManifest(manifest.backup().id(), kSoleManifest);
-  if (absl::IsNotFound(stored.status()) || absl::IsDataLoss(stored.status()))
-    return absl::OkStatus();
-  RETURN_IF_ERROR(stored.status());
-  if (RestorableThrough(manifest) >= RestorableThrough(*stored)) return absl::OkStatus();
-  return absl::AbortedError("another coordinator has continued this backup");
-}
-
 absl::StatusOr<std::string> BackupFiles::WriteManifest(v1::Manifest& manifest,
                                                        const std::string& previous) {
   const std::string& id = manifest.backup().id();
@@ -187,10 +171,8 @@ absl::StatusOr<std::string> BackupFiles::WriteManifest(v1::Manifest& manifest,
     if (absl::IsNotFound(read)) return MissingFile(path);
     if (!absl::IsOutOfRange(read)) RETURN_IF_ERROR(read);
   }
-  if (!fence_.is_durable) RETURN_IF_ERROR(CheckNotSetBack(manifest));
-  const std::string name = fence_.is_durable && !MUTANT("manifest-unfenced")
-                               ? absl::StrCat(kManifestFolder, "/", NextName())
-                               : kSoleManifest;
+  const std::string name =
+      !MUTANT("manifest-unfenced") ? absl::StrCat(kManifestFolder, "/", NextName()) : kSoleManifest;
   ASSIGN_OR_RETURN(const BackupKeys keys, Keys());
   NoteKey(WritingKey(keys), manifest);
   RETURN_IF_ERROR(Write(absl::StrCat(id, "/", name), manifest.SerializeAsString(), keys));
@@ -253,7 +235,7 @@ absl::Status BackupFiles::WriteTransfer(const coordinator::v1::Transfer& transfe
 }
 
 absl::Status BackupFiles::MarkDeleted(const std::string& id, int64_t time_us) {
-  return fence_.is_durable ? store_.Put(MarkName(id, time_us), "deleted\n") : absl::OkStatus();
+  return store_.Put(MarkName(id, time_us), "deleted\n");
 }
 
 absl::Status BackupFiles::RemoveMark(const std::string& id, int64_t time_us) {

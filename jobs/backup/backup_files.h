@@ -84,7 +84,6 @@ class BackupFiles {
   // Sets `key` to the number of the key that has encrypted the file, if it is not null.
   absl::StatusOr<std::string> Read(const std::string& name, uint32_t* key = nullptr);
   absl::StatusOr<v1::Manifest> ReadNamedManifest(const std::string& id, const std::string& name);
-  absl::Status CheckNotSetBack(const v1::Manifest& manifest);
   // Returns a name that sorts after all that this and earlier fences have made.
   std::string NextName();
 

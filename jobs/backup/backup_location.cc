@@ -44,13 +44,12 @@ std::string LocationWatch::Trouble() const {
 }
 
 BackupLocation::BackupLocation(ObjectStore* store, LocationWatch& watch, JobStore& job_store,
-                               Waits& waits, uint64_t formation, bool is_marked)
+                               Waits& waits, uint64_t formation)
     : store_(store),
       watch_(watch),
       job_store_(job_store),
       waits_(waits),
-      marker_(absl::StrCat("clusters/", formation)),
-      is_marked_(is_marked && !MUTANT("location-unchecked")) {}
+      marker_(absl::StrCat("clusters/", formation)) {}
 
 template <typename Result>
 Result BackupLocation::Call(absl::FunctionRef<Result(ObjectStore&)> call) {
@@ -86,7 +85,7 @@ absl::StatusOr<bool> BackupLocation::Exists(const std::string& name) {
 // An operator who changes the option means it, unless a running backup would be left behind.
 absl::StatusOr<bool> BackupLocation::HasMarker() {
   const std::optional<std::string> known = job_store_.location();
-  if (!is_marked_ || !known.has_value()) return false;
+  if (!known.has_value() || MUTANT("location-unchecked")) return false;
   ASSIGN_OR_RETURN(const bool exists, Exists(marker_));
   if (exists) return true;
   const auto records = [](const v1::Job& job) { return !job.captures().empty(); };
@@ -107,19 +106,18 @@ absl::Status BackupLocation::Accept() {
 }
 
 absl::Status BackupLocation::CheckWritable() {
-  if (!is_marked_) return List("").status();
   ASSIGN_OR_RETURN(const bool has_marker, HasMarker());
   return has_marker ? absl::OkStatus() : Accept();
 }
 
 // The store may be swapped at any moment, so the object is looked up again after the marker.
 absl::Status BackupLocation::Put(const std::string& name, absl::string_view content) {
-  if (is_marked_) RETURN_IF_ERROR(CheckWritable());
+  if (!MUTANT("location-unchecked")) RETURN_IF_ERROR(CheckWritable());
   const absl::Status put =
       Call<absl::Status>([&](ObjectStore& store) { return store.Put(name, content); });
   if (IsLocationFull(put)) return put;
   if (!put.ok()) return absl::UnavailableError(put.message());
-  if (!is_marked_) return absl::OkStatus();
+  if (MUTANT("location-unchecked")) return absl::OkStatus();
   RETURN_IF_ERROR(Check());
   ASSIGN_OR_RETURN(const bool exists, Exists(name));
   if (exists) return Check();
@@ -130,7 +128,7 @@ absl::Status BackupLocation::Put(const std::string& name, absl::string_view cont
 absl::StatusOr<std::string> BackupLocation::Get(const std::string& name, uint64_t bytes_max) {
   const auto get = [&](ObjectStore& store) { return store.Get(name, bytes_max); };
   absl::StatusOr<std::string> bytes = Call<absl::StatusOr<std::string>>(get);
-  if (!absl::IsNotFound(bytes.status()) || !is_marked_) return bytes;
+  if (!absl::IsNotFound(bytes.status())) return bytes;
   RETURN_IF_ERROR(Check());
   bytes = Call<absl::StatusOr<std::string>>(get);
   if (absl::IsNotFound(bytes.status())) RETURN_IF_ERROR(Check());

@@ -40,9 +40,9 @@ bool IsLocationFull(const absl::Status& status);
 
 class BackupLocation : public ObjectStore {
  public:
-  // `store` is null if no location is configured. Without `is_marked`, no marker is written.
+  // `store` is null if no location is configured.
   BackupLocation(ObjectStore* store, LocationWatch& watch, JobStore& job_store, Waits& waits,
-                 uint64_t formation, bool is_marked);
+                 uint64_t formation);
 
   absl::Status Put(const std::string& name, absl::string_view content) override;
   absl::StatusOr<std::string> Get(const std::string& name, uint64_t bytes_max) override;
@@ -68,7 +68,6 @@ class BackupLocation : public ObjectStore {
   JobStore& job_store_;
   Waits& waits_;
   const std::string marker_;
-  const bool is_marked_;
 };
 
 }  // namespace ringleader::backup

@@ -11,7 +11,6 @@
 #include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "common/process/recovery_margin.h"
 #include "jobs/backup/restorable_times.h"
 
@@ -37,7 +36,7 @@ size_t CountSegments(const ClusterView& view, const JobLimits& limits) {
   for (const coordinator::v1::Partition& partition : view.partitions)
     leaders.insert(partition.leader_node());
   const size_t count = std::min(leaders.size(), limits.scan_segments_max);
-  return count > 1 && HasFeature(view.cluster_version, feature::kLeanBackups) ? count : 0;
+  return count > 1 ? count : 0;
 }
 
 std::vector<client::PagedScan> ResumeScans(const v1::Manifest& manifest, const JobLimits& limits) {
@@ -185,8 +184,6 @@ bool Capture::is_checkpoint_due() const {
 }
 
 absl::StatusOr<v1::CapturePosition> Capture::Store() {
-  // Below cluster version 7 the manifest is replaced, so a deposed leader must not get that far.
-  if (!context_.is_durable()) RETURN_IF_ERROR(context_.catalog.View().status());
   v1::CapturePosition position;
   position.set_backup(backup().id());
   ASSIGN_OR_RETURN(*position.mutable_manifest(),
@@ -288,7 +285,6 @@ absl::Status Capture::BeginPass() {
           absl::StrCat("partition ", shards[i].id(),
                        " was recovered without changes that this backup has passed"));
     }
-    // A node of an older release reports no clock.
     if (end.clock_us() != 0)
       clocks.slowest_node_us = std::min(clocks.slowest_node_us, end.clock_us());
   }

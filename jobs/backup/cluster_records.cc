@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "jobs/runner/record_keys.h"
 #include "ringleader/coordinator/v1/regions.pb.h"
 #include "ringleader/coordinator/v1/triggers.pb.h"
@@ -86,7 +85,6 @@ bool FollowRestoredStream(const ClusterView& view, coordinator::v1::Stream& stre
 }  // namespace
 
 absl::Status BackUpRecords(const ClusterView& view, bool is_encrypted, v1::Manifest& manifest) {
-  if (!HasFeature(view.cluster_version, feature::kRestoredRecords)) return absl::OkStatus();
   manifest.set_lists_records(true);
   for (const JobRecord& record : view.records) {
     const jobs::RecordKind* const kind = jobs::FindRecordKind(record.key());
@@ -129,8 +127,6 @@ absl::StatusOr<JobStoreChange> RestoreRecords(const v1::Manifest& manifest, cons
       obstacle = "its table has no stream";
     if (present.contains(record.key()) || present.contains(paused.subject))
       obstacle = "this cluster has one of that name";
-    if (!HasFeature(view.cluster_version, feature::kRestoredRecords))
-      obstacle = "that needs cluster version 8";
     if (obstacle != nullptr) {
       restore.add_notes(absl::StrCat(paused.subject, " is not restored, because ", obstacle));
       continue;

@@ -51,8 +51,6 @@ struct JobContext {
   BackupCatalog& backups;
   AwsClient* s3 = nullptr;  // null: no S3 server is configured
   uint64_t formation = 0;
-
-  bool is_durable() const { return catalog.fence().is_durable; }
 };
 
 inline int64_t MicrosOf(Duration duration) { return duration / std::chrono::microseconds(1); }

@@ -15,7 +15,7 @@ namespace ringleader::backup {
 // The table that a restore or an import fills.
 struct LoadTarget {
   uint64_t table = 0;
-  uint64_t fence = 0;  // its schema version; 0 below cluster version 7
+  uint64_t fence = 0;  // its schema version
   model::TableSchema schema = {};
 };
 

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "jobs/backup/backup_catalog.h"
 
 namespace ringleader::backup {
@@ -110,13 +109,11 @@ absl::Status Verifier::FinishReading(const std::string& id) {
     return absl::OkStatus();
   if (!condition.is_damaged() &&
       PeriodMicros() > MicrosOf(context_.limits.day) / kStoredReadingsPerDayMax) {
-    ASSIGN_OR_RETURN(const auto view, context_.catalog.View());
+    RETURN_IF_ERROR(context_.catalog.View().status());
     if (!context_.job_store.FindBackup(id).has_value())
       return absl::OkStatus();  // deleted meanwhile
-    if (HasFeature(view.cluster_version, feature::kLeanBackups)) {
-      condition.set_read_us(current_->read.time_us);
-      condition.set_read_bytes(current_->read.bytes);
-    }
+    condition.set_read_us(current_->read.time_us);
+    condition.set_read_bytes(current_->read.bytes);
   }
   return context_.backups.SetCondition(id, condition);
 }

@@ -138,10 +138,7 @@ CallResult CreateBackup(const BackupCall& call) {
   return StartBackup(call, call.request.table());
 }
 
-CallResult BackUpCluster(const BackupCall& call) {
-  RETURN_IF_ERROR(NeedsJobRecords(call.context, "Backups of the whole cluster"));
-  return StartBackup(call, "");
-}
+CallResult BackUpCluster(const BackupCall& call) { return StartBackup(call, ""); }
 
 CallResult DescribeBackup(const BackupCall& call) { return DescribeOne(call); }
 
@@ -214,7 +211,6 @@ CallResult VerifyBackup(const BackupCall& call) {
 // The histories then find their manifests missing, and start new scans.
 CallResult AcceptBackupLocation(const BackupCall& call) {
   const JobContext& context = call.context;
-  RETURN_IF_ERROR(NeedsJobRecords(context, "Markers in the backup location"));
   RETURN_IF_ERROR(context.location.Accept());
   ASSIGN_OR_RETURN(const std::vector<std::string> present, context.files.ListIds());
   JobStoreChange change;

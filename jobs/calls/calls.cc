@@ -51,13 +51,6 @@ absl::StatusOr<v1::Manifest> FindRequested(const BackupCall& call) {
   return absl::NotFoundError("Backup not found: " + call.request.backup());
 }
 
-absl::Status NeedsJobRecords(const JobContext& context, absl::string_view feature) {
-  if (context.is_durable()) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(feature,
-                                                 " need cluster version 7: upgrade every process, "
-                                                 "then run `ringctl cluster version --raise`"));
-}
-
 BackupResponse ResponseWith(const JobContext& context, const v1::Job& job) {
   BackupResponse response;
   *response.add_jobs() = context.monitor.Describe(job);

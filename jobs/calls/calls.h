@@ -75,8 +75,6 @@ absl::StatusOr<JobPtr> AwaitJob(const JobContext& context, const std::string& id
 // Returns the backup that the request names by its table and id. The Redis databases are found only
 // as parts of their cluster backup.
 absl::StatusOr<v1::Manifest> FindRequested(const BackupCall& call);
-// Returns INVALID_ARGUMENT below cluster version 7.
-absl::Status NeedsJobRecords(const JobContext& context, absl::string_view feature);
 BackupResponse ResponseWith(const JobContext& context, const v1::Job& job);
 
 }  // namespace ringleader::backup

@@ -20,8 +20,8 @@ absl::Status TurnOff(const JobContext& context, const JobPtr& history) {
   const std::string& id = history->job.info().id();
   RETURN_IF_ERROR(CancelJob(context.job_store, id));
   const absl::Status ended = AwaitJob(context, id, [](const v1::Job&) { return false; }).status();
-  // A durable job deletes the rest later, or raises an alarm.
-  return context.is_durable() && absl::IsUnavailable(ended) ? absl::OkStatus() : ended;
+  // The job deletes the rest later, or raises an alarm.
+  return absl::IsUnavailable(ended) ? absl::OkStatus() : ended;
 }
 
 absl::Status TurnOn(const BackupCall& call, const coordinator::v1::Table& table,

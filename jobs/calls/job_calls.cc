@@ -76,7 +76,6 @@ CallResult CancelJobCall(const BackupCall& call) {
 CallResult ScheduleBackups(const BackupCall& call) {
   const JobContext& context = call.context;
   const BackupRequest& request = call.request;
-  RETURN_IF_ERROR(NeedsJobRecords(context, "Backup schedules"));
   RETURN_IF_ERROR(CheckSchedule(request.schedule()));
   if (!request.table().empty()) {
     RETURN_IF_ERROR(model::ValidateName(request.table(), "TableName"));

@@ -3,7 +3,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "jobs/backup/backup_catalog.h"
 #include "jobs/backup/capture.h"
 #include "jobs/backup/restorable_times.h"
@@ -41,8 +40,7 @@ absl::StatusOr<RestorePoint> PointOfTable(const JobContext& context, const std::
                          std::ranges::any_of(history->job.captures(), holds_time);
   if (history == nullptr || is_copied) return FindRestorePoint(context, name, 0, time_us);
   ASSIGN_OR_RETURN(const bool is_current, CatchUp(context, history->job.info().id()));
-  const bool may_wait =
-      time_us == 0 && context.is_durable() && is_active && table->id() == history->job.table_id();
+  const bool may_wait = time_us == 0 && is_active && table->id() == history->job.table_id();
   if (is_current) {
     absl::StatusOr<RestorePoint> point = FindRestorePoint(context, name, 0, time_us);
     if (!may_wait || !absl::IsFailedPrecondition(point.status())) return point;
@@ -123,8 +121,6 @@ CallResult ResponseOfRestore(const JobContext& context, const v1::Job& job) {
 
 // Completes the transfer, and returns the point that its temporary table is restored to.
 absl::StatusOr<RestorePoint> PlanExport(const JobContext& context, Transfer& transfer) {
-  if (transfer.from_us() != 0 || !transfer.expressions().empty())
-    RETURN_IF_ERROR(NeedsJobRecords(context, "Incremental and filtered exports"));
   const std::string name = transfer.table().name();
   const absl::StatusOr<RestorePoint> found = PointOfTable(context, name, transfer.time_us());
   if (absl::IsFailedPrecondition(found.status()))
@@ -204,7 +200,6 @@ CallResult DescribeRestore(const BackupCall& call) {
 
 CallResult RestoreCluster(const BackupCall& call) {
   const JobContext& context = call.context;
-  RETURN_IF_ERROR(NeedsJobRecords(context, "Restores of a whole cluster"));
   if (const JobPtr earlier = EarlierJobOf(call, JobInfo::KIND_CLUSTER_RESTORE))
     return ResponseWith(context, earlier->job);
   ASSIGN_OR_RETURN(const v1::Manifest manifest, FindRequested(call));
@@ -240,8 +235,6 @@ CallResult RestoreRedisDatabase(const BackupCall& call) {
   if (const JobPtr earlier = EarlierJobOf(call, JobInfo::KIND_RESTORE))
     return ResponseWith(context, earlier->job);
   ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View());
-  if (!HasFeature(view.cluster_version, feature::kRedisRestores))
-    return absl::InvalidArgumentError("The restore of a Redis database needs cluster version 8");
   if (request.target_database() >= kRedisDatabases)
     return absl::InvalidArgumentError("Redis databases have the numbers 0 to 15");
   ASSIGN_OR_RETURN(const v1::Manifest whole, FindRequested(call));

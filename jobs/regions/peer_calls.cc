@@ -6,7 +6,6 @@
 #include "client/routing/paged_scan.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "jobs/regions/region_calls.h"
 #include "jobs/regions/replicated_writes.h"
 #include "model/item_codec.h"
@@ -150,10 +149,9 @@ RegionResult InviteReplica(const RegionCall& call) {
         absl::StrCat("Region ", call.term.name(), " already has a table ", call.table->name()));
   }
   if (!is_probe) co_return co_await CreateReplica(call);
-  // As in any report, the clock shows that the region is at version 8.
+  // The inviting region checks the clock, as in any report.
   v1::RegionResponse response;
-  if (HasFeature(call.view.cluster_version, feature::kRegionRepair))
-    response.mutable_report()->set_clock_us(call.view.now_us);
+  response.mutable_report()->set_clock_us(call.view.now_us);
   co_return response;
 }
 

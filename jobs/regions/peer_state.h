@@ -38,7 +38,6 @@ struct PeerState {
   bool has_answered = false;  // in this term
   bool is_absent = false;     // its region has no such replica
   std::string error;
-  int64_t heard_us = 0;         // this region's time of day at the newest report
   int64_t clock_offset_us = 0;  // the least by which its clock is ahead, or behind if negative
   v1::ReplicaCheckpoint seen;
 };

@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "jobs/regions/history.h"
 #include "jobs/runner/recoveries.h"
 #include "model/item_codec.h"
@@ -68,7 +67,6 @@ v1::MemberReport StoredReport(const RegionTerm& term, const v1::Table& table,
                               const jobs::ClusterView& view) {
   const v1::ReplicaLinks links = term.LinksOf(table);
   v1::MemberReport report = ReportOf(table, view.formation, links);
-  if (!HasFeature(view.cluster_version, feature::kRegionRepair)) return report;
   report.set_clock_us(view.now_us);
   *report.mutable_history() = links.history();
   *report.mutable_seen() = links.seen();
@@ -108,7 +106,6 @@ void Replica::Advance(const v1::Table& table, const jobs::ClusterView& view) {
 }
 
 void Replica::AddObservations(v1::MemberReport& own) const {
-  if (own.clock_us() == 0) return;
   for (const auto& [id, peer] : peers_) {
     (*own.mutable_seen())[id] = peer.seen;
     if (peer.IsStalled(Now(), limits().alarm_after)) own.add_stalled(id);
@@ -133,7 +130,6 @@ void Replica::TakeReport(v1::MemberReport report) {
   if (const auto known = peers_.find(id); known != peers_.end()) {
     PeerState& peer = known->second;
     peer.is_absent = false;
-    peer.heard_us = NowMicros();
     if (Covers(report.history(), peer.seen)) {
       peer.seen = NewestOf(report.history());
     } else {
@@ -145,7 +141,7 @@ void Replica::TakeReport(v1::MemberReport report) {
 
 uint64_t Replica::LostCheckpoint() const {
   uint64_t lost = 0;
-  if (own_.clock_us() == 0 || !HasWrites(SelfOf(ReplicationOf(table_)))) return lost;
+  if (!HasWrites(SelfOf(ReplicationOf(table_)))) return lost;
   for (const auto& [id, report] : reports_) {
     const auto seen = report.seen().find(ReplicationOf(table_).self());
     if (seen != report.seen().end() && !Covers(own_.history(), seen->second))
@@ -164,21 +160,14 @@ std::optional<v1::ChangeJobs> Replica::Plan(const jobs::ClusterView& view) {
                      .is_drained = true,
                      .was_recovered = WasRecovered(term_, table_, view) || LostCheckpoint() != 0,
                      .forget_step_us = WholeMicros(limits().forget_period)};
-  if (facts.was_recovered && own_.clock_us() != 0)
-    facts.repair = term_.runtime().random().Next() | 1;
+  if (facts.was_recovered) facts.repair = term_.runtime().random().Next() | 1;
   for (const auto& [id, peer] : peers_) {
     if (peer.is_absent) absent.insert(id);
     // A sender of an older definition may have missed the last writes.
     facts.is_drained &=
         HasCurrentLink(peer, table_) && peer.link->Report(Now()).is_drained() && !peer.is_absent;
-    if (own_.clock_us() == 0 || !HasWrites(FindMember(replication, id))) continue;
-    const bool is_at_version_8 =
-        peer.seen.count() != 0 || (reports_.contains(id) && reports_.at(id).clock_us() != 0);
+    if (!HasWrites(FindMember(replication, id))) continue;
     const bool is_lost = peer.is_absent || peer.IsUnreachable(Now(), limits().alarm_after);
-    // A detachment is final, so it waits for the report that shows the peer's version.
-    if (facts.repair != 0 && !is_at_version_8 && !reports_.contains(id) && !is_lost)
-      return std::nullopt;
-    if (!is_at_version_8) facts.repair = 0;
     if (is_lost || (!peer.has_answered && std::ranges::count(replication.unavailable(), id) > 0)) {
       facts.unavailable.push_back(id);
     }
@@ -222,7 +211,7 @@ async::Task<> Replica::Exchange(Member member) {
   if (invites) {
     v1::Table& source = *request.mutable_report()->mutable_table();
     source.set_settings(table_.settings());
-    // These describe this replica alone, and an older release would copy them unread.
+    // These describe this replica alone.
     v1::Replication& replication = *source.mutable_schema()->mutable_replication();
     replication.clear_repair();
     replication.clear_is_repairing();
@@ -249,8 +238,7 @@ async::Task<> Replica::Exchange(Member member) {
   peer.answered_at = Now();
   const int64_t clock_us = answer->report().clock_us();
   const int64_t answered_us = called_us + WholeMicros(Now() - peer.called_at);
-  peer.clock_offset_us =
-      clock_us == 0 ? 0 : clock_us - std::clamp(clock_us, called_us, answered_us);
+  peer.clock_offset_us = clock_us - std::clamp(clock_us, called_us, answered_us);
   TakeReport(answer->report());
 }
 
@@ -308,7 +296,6 @@ v1::ReplicaLinks Replica::NextRecord(const jobs::ClusterView& view) const {
   links.set_self(ReplicationOf(table_).self());
   for (const v1::Partition& partition : view.partitions)
     (*links.mutable_epochs())[partition.id()] = partition.epoch();
-  if (own_.clock_us() == 0) return links;
   *links.mutable_history() = own_.history();
   for (const auto& [id, peer] : peers_) (*links.mutable_seen())[id] = peer.seen;
   return links;
@@ -346,7 +333,6 @@ std::optional<v1::ReplicaLinks> Replica::Checkpoint(const jobs::ClusterView& vie
   return links;
 }
 
-// A region at cluster version 7 reports no clock, so it confirms only the attribute.
 int64_t Replica::ExpiryLimitMicros() const {
   int64_t limit_us = viewed_us_;
   for (const auto& [id, peer] : peers_) {
@@ -356,8 +342,7 @@ int64_t Replica::ExpiryLimitMicros() const {
         report->second.table().schema().expiry_attribute() != table_.schema().expiry_attribute()) {
       return 0;
     }
-    const int64_t clock_us = report->second.clock_us();
-    limit_us = std::min(limit_us, (clock_us != 0 ? clock_us : peer.heard_us) - kExpiryMarginMicros);
+    limit_us = std::min(limit_us, report->second.clock_us() - kExpiryMarginMicros);
   }
   return limit_us;
 }

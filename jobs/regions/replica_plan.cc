@@ -114,8 +114,7 @@ std::optional<v1::ChangeJobs> PlanLeaving(const ReplicaFacts& facts, v1::Replica
 // A member that is removed makes every replica send all its versions to every other, and holds the
 // complete time back until they have. So a repair removes one that has never existed.
 v1::ChangeJobs PlanRepair(const ReplicaFacts& facts, v1::Replication next) {
-  if (facts.repair == 0 || SelfOf(next).state() != Member::STATE_ACTIVE ||
-      next.members_size() >= kMembersMax) {
+  if (SelfOf(next).state() != Member::STATE_ACTIVE || next.members_size() >= kMembersMax) {
     return DetachmentOf(facts.table,
                         "a partition was recovered or reset, and may have lost changes");
   }
@@ -143,16 +142,10 @@ std::optional<v1::ChangeJobs> PlanEndOfRepair(const ReplicaFacts& facts, v1::Rep
   return ReplicationChange(facts.table, std::move(next));
 }
 
-// Only a region at cluster version 8 reports its clock.
 std::optional<v1::ChangeJobs> PlanDefinition(const ReplicaFacts& facts) {
-  bool by_setting = facts.own.clock_us() != 0;
   std::vector<const v1::TableSchema*> peers;
-  for (const auto& [id, report] : facts.reports) {
-    peers.push_back(&report.table().schema());
-    by_setting &= report.clock_us() != 0;
-  }
-  const std::optional<v1::UpdateTableRequest> update =
-      MergeSettings(facts.table.schema(), peers, by_setting);
+  for (const auto& [id, report] : facts.reports) peers.push_back(&report.table().schema());
+  const std::optional<v1::UpdateTableRequest> update = MergeSettings(facts.table.schema(), peers);
   if (!update.has_value()) return std::nullopt;
   v1::ChangeJobs change = ReplicationChange(facts.table, {});
   change.mutable_update_table()->MergeFrom(*update);

@@ -123,8 +123,8 @@ void NoteSettingsChange(const v1::UpdateTableRequest& change, bool by_setting,
 }
 
 std::optional<v1::UpdateTableRequest> MergeSettings(
-    const v1::TableSchema& own, const std::vector<const v1::TableSchema*>& peers, bool by_setting) {
-  by_setting &= !MUTANT("definitions-merge-whole");
+    const v1::TableSchema& own, const std::vector<const v1::TableSchema*>& peers) {
+  const bool by_setting = !MUTANT("definitions-merge-whole");
   auto newer = NewerSettings(own, peers, by_setting);
   if (newer.empty()) return std::nullopt;
   // Expiry goes first, so that indexes which cannot be merged never hold it up.
@@ -154,27 +154,12 @@ std::optional<v1::UpdateTableRequest> MergeSettings(
     highest = std::max(highest, DefinitionVersion(peer->replication()));
     if (!sets_expiry) merged.others = std::max(merged.others, Versions(peer->replication()).others);
   }
-  // A merged definition is a new one, also for a region that takes definitions as a whole.
+  // A merged definition is a new one.
   replication.set_definition_version(highest.first + (by_setting ? 1 : 0));
   replication.set_definition_member(by_setting ? replication.self() : highest.second);
   replication.clear_settings();
   if (by_setting) merged.Store(replication);
   return update;
-}
-
-absl::Status CheckPeersCanFollow(const v1::UpdateTableRequest& change, const v1::Table& table,
-                                 const v1::ReplicaLinks& links) {
-  if (!IsGlobal(table) || std::ranges::none_of(change.create_indexes(), &v1::Index::has_vector))
-    return absl::OkStatus();
-  for (const Member& peer : PeersOf(ReplicationOf(table))) {
-    const auto seen = links.seen().find(peer.id());
-    if (seen != links.seen().end() && seen->second.count() != 0) continue;
-    return absl::UnavailableError(absl::StrCat(
-        "A vector index of table ", table.name(), " needs cluster version 8 in region ",
-        peer.region(), ", which has not reported it. Upgrade that region, or wait ",
-        "until its replica is active"));
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace ringleader::regions

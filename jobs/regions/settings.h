@@ -14,16 +14,9 @@ namespace ringleader::regions {
 // version 8, it also notes which settings the change has set. `schema` has the change already.
 void NoteSettingsChange(const v1::UpdateTableRequest& change, bool by_setting,
                         v1::TableSchema& schema);
-// Returns the next update that brings `own` closer to the newest settings, if it lacks any. Without
-// `by_setting`, the newest definition wins as a whole, as it does in a region at version 7.
+// Returns the next update that brings `own` closer to the newest settings, if it lacks any.
 std::optional<v1::UpdateTableRequest> MergeSettings(
-    const v1::TableSchema& own, const std::vector<const v1::TableSchema*>& peers, bool by_setting);
-
-// Refuses a new vector index until each peer has reported a checkpoint, which only regions at
-// cluster version 8 do. An older region would build it as an ordinary index. `links` is the
-// table's stored record. The error is UNAVAILABLE, because a new peer reports within seconds.
-absl::Status CheckPeersCanFollow(const v1::UpdateTableRequest& change, const v1::Table& table,
-                                 const v1::ReplicaLinks& links);
+    const v1::TableSchema& own, const std::vector<const v1::TableSchema*>& peers);
 
 }  // namespace ringleader::regions
 

@@ -6,7 +6,6 @@
 
 #include "common/base/logging.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 
 namespace ringleader::jobs {
 namespace {
@@ -50,8 +49,7 @@ void Dispatcher::Confirm(Duration asked, const ClusterView& view) {
   shared_.set_confirmed_us(view.confirmed_us.value_or(0));
   own_address_ = view.leader;
   members_ = {own_address_};
-  if (HasFeature(view.cluster_version, feature::kSharedJobs))
-    members_.insert(members_.end(), view.coordinators.begin(), view.coordinators.end());
+  members_.insert(members_.end(), view.coordinators.begin(), view.coordinators.end());
   for (const std::string& address : members_) {
     if (hosts_.try_emplace(address).second) scope_.Spawn(Serve(address));
   }

@@ -17,9 +17,6 @@ namespace ringleader::jobs {
 // A fence stands for one term of metadata leadership. Later ones have higher terms.
 struct Fence {
   uint64_t term = 0;  // 0: this coordinator does not lead
-  // False below cluster version 7. Records then last only for the term, and everything that is
-  // stored has the formats of that version.
-  bool is_durable = false;
 
   friend bool operator==(const Fence&, const Fence&) = default;
 };

@@ -61,7 +61,6 @@ void Runner::BeginTerm(Fence fence) {
   if (fence.term == 0) return;
   leading_ = std::make_unique<Leading>(runtime_, worker_, fence.term);
   for (const Kind& row : kinds_) {
-    if (row.needs_durable_records && !fence.is_durable) continue;
     leading_->supervisors[row.kind] =
         row.supervise({runtime_, leading_->dispatcher, metadata_, fence,
                        std::bind_front(&Runner::Publish, this, row.kind)});
@@ -69,10 +68,7 @@ void Runner::BeginTerm(Fence fence) {
 }
 
 absl::Status Runner::NotLeading() const {
-  if (fence_.term == 0)
-    return absl::UnavailableError("this coordinator does not lead the jobs at the moment");
-  return absl::InvalidArgumentError(
-      "global tables and triggers need cluster version 7; finish the upgrade of the cluster first");
+  return absl::UnavailableError("this coordinator does not lead the jobs at the moment");
 }
 
 void Runner::Assign(v1::AssignRequest request, Done<absl::StatusOr<v1::AssignResponse>> done) {

@@ -51,8 +51,7 @@ struct Kind {
   v1::JobInfo::Kind kind;
   std::function<std::unique_ptr<Supervisor>(Term)> supervise;
   StartWork start = nullptr;  // null: the supervisor does the work itself
-  bool needs_durable_records = true;
-  Summary idle = {};  // until a supervisor publishes its own
+  Summary idle = {};          // until a supervisor publishes its own
 };
 
 // UNKNOWN means that the call may have had its effect.

@@ -8,7 +8,6 @@
 #include "common/base/crc32c.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "jobs/backup/backup_catalog.h"
 #include "jobs/backup/cluster_records.h"
 #include "jobs/transfer/load_plan.h"
@@ -56,11 +55,9 @@ absl::StatusOr<coordinator::v1::Backup> ClusterRestoreJob::ReadMember(
   return source->backup();
 }
 
-void ClusterRestoreJob::LogNotes(const ClusterView& view, v1::Job& next) const {
+void ClusterRestoreJob::LogNotes(const v1::Job& next) const {
   for (int i = info().notes_size(); i < next.info().notes_size(); ++i)
     LogWarning(JobName(info()), ": ", next.info().notes(i));
-  if (!HasFeature(view.cluster_version, feature::kRestoredRecords))
-    next.mutable_info()->clear_notes();
 }
 
 absl::Status ClusterRestoreJob::RestoreAccess() {
@@ -100,16 +97,10 @@ absl::Status ClusterRestoreJob::StartNextTable() {
   restore.mutable_load()->set_history_days(member.history_days());
   if (const absl::Status planned = PlanExactRestore(source, restore); !planned.ok())
     return absl::DataLossError(planned.message());
-  const bool restores_policies = HasFeature(view.cluster_version, feature::kRestoredPolicies);
-  if (restore.load().has_stream_policy() && !restores_policies) {
-    return absl::DataLossError(absl::StrCat("the policy of the stream of table ", member.table(),
-                                            " can be restored only at cluster version 8"));
-  }
   v1::Job next = record();
   next.add_children(restore.info().id());
   absl::StatusOr<JobStoreChange> start = StartOfFill(context_, std::move(restore));
-  if (absl::IsFailedPrecondition(start.status()) && IsDispensable(member.table()) &&
-      restores_policies) {
+  if (absl::IsFailedPrecondition(start.status()) && IsDispensable(member.table())) {
     next.mutable_children()->rbegin()->clear();
     next.mutable_info()->add_notes(
         absl::StrCat("table ", member.table(), " is not restored, because it is in use"));
@@ -118,7 +109,7 @@ absl::Status ClusterRestoreJob::StartNextTable() {
   RETURN_IF_ERROR(FinalIfTaken(start.status()));
   if (source.table().schema().replication().id() != 0)
     next.mutable_info()->add_notes(absl::StrCat("table ", member.table(), " is no longer global"));
-  LogNotes(view, next);
+  LogNotes(next);
   const absl::Status started = Commit(std::move(next), *std::move(start));
   return absl::IsInvalidArgument(started) ? absl::DataLossError(started.message()) : started;
 }
@@ -128,7 +119,7 @@ absl::Status ClusterRestoreJob::Finish() {
                    context_.catalog.View({.all_tables = true, .records = true}));
   v1::Job next = record();
   ASSIGN_OR_RETURN(JobStoreChange change, RestoreRecords(*manifest_, view, *next.mutable_info()));
-  LogNotes(view, next);
+  LogNotes(next);
   return Succeed(std::move(next), std::move(change));
 }
 

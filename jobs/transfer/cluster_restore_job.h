@@ -23,8 +23,7 @@ class ClusterRestoreJob : public Job {
   // Returns the creation time of the tables' restores, which labels their streams.
   int64_t children_us() const { return info().created_us() + 1000; }
   absl::StatusOr<coordinator::v1::Backup> ReadMember(const v1::Manifest::Member& member);
-  // Logs the new notes, and drops them below cluster version 8.
-  void LogNotes(const ClusterView& view, v1::Job& next) const;
+  void LogNotes(const v1::Job& next) const;
   absl::Status RestoreAccess();
   absl::Status StartNextTable();
   absl::StatusOr<Duration> AwaitTables();

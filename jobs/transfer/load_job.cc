@@ -58,54 +58,12 @@ absl::StatusOr<std::optional<LoadJob::Table>> LoadJob::FindTable() {
 }
 
 absl::StatusOr<Duration> LoadJob::GoOnWithoutTable() {
-  const absl::StatusOr<Table> named = context_.catalog.Describe(record().load().create().name());
-  if (!absl::IsNotFound(named.status())) RETURN_IF_ERROR(named.status());
-  const bool is_active = named.ok() && named->state() == coordinator::v1::TABLE_STATE_ACTIVE;
   v1::Job next = record();
-  if (is_active && named->id() == record().table_id()) {  // an older release has finished it
-    RETURN_IF_ERROR(Succeed(std::move(next)));
-    return Duration(0);
-  }
-  const bool was_given_up = record().table_id() == 0 && record().load().started();
-  if (!was_given_up) {
-    next.mutable_info()->set_state(JobInfo::STATE_STOPPING);
-    next.mutable_info()->set_error("its table was deleted");
-    next.set_canceled(true);
-    RETURN_IF_ERROR(Commit(std::move(next)));
-    return Duration(0);
-  }
-  if (named.ok() && named->state() == coordinator::v1::TABLE_STATE_DELETING)
-    return absl::UnavailableError("the table of its earlier attempt is being deleted");
-  if (named.ok()) return absl::DataLossError("another table has taken the name");
-  next.mutable_load()->set_started(false);
-  JobStoreChange change;
-  *change.other.mutable_create_table() = next.load().create();
-  RETURN_IF_ERROR(Commit(std::move(next), std::move(change)));
+  next.mutable_info()->set_state(JobInfo::STATE_STOPPING);
+  next.mutable_info()->set_error("its table was deleted");
+  next.set_canceled(true);
+  RETURN_IF_ERROR(Commit(std::move(next)));
   return Duration(0);
-}
-
-// The update raises the table's revision, after which an older release cannot activate it.
-absl::Status LoadJob::GiveUpTable(const Table& table) {
-  ASSIGN_OR_RETURN(const Table fenced, context_.catalog.Update(table, {}));
-  if (fenced.restore().empty()) return absl::OkStatus();
-  v1::Job next = record();
-  next.clear_table_id();
-  v1::Load& load = *next.mutable_load();
-  load.clear_files();
-  load.clear_object();
-  load.clear_records();
-  load.clear_etag();
-  load.clear_loaded();
-  if (next.has_transfer()) {
-    next.mutable_transfer()->clear_items();
-    next.mutable_transfer()->clear_errors();
-    next.mutable_transfer()->clear_bytes();
-    next.mutable_transfer()->clear_failure();
-  }
-  JobStoreChange change;
-  AddDeletion(table, change);
-  source_ = nullptr;
-  return Commit(std::move(next), std::move(change));
 }
 
 absl::Status LoadJob::ConfirmEmpty(const Table& table) {
@@ -135,11 +93,9 @@ absl::Status LoadJob::InstallFence(const Table& table) {
     next.set_table_id(table.id());
     next.mutable_load()->set_started(true);
     RETURN_IF_ERROR(Commit(std::move(next)));
-    target_ = {table.id(), context_.is_durable() ? table.schema_version() : 0,
-               client::SchemaOf(table)};
+    target_ = {table.id(), table.schema_version(), client::SchemaOf(table)};
     return absl::OkStatus();
   }
-  if (!context_.is_durable()) return GiveUpTable(table);
   // No write has used a fence that some partition still lacks.
   Table fenced = table;
   if (!table.updating()) {

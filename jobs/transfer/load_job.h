@@ -3,8 +3,7 @@
 // and is deleted if the job fails.
 //
 // A write whose outcome is unknown, or one of an earlier leader, could arrive after a newer one.
-// The job therefore raises the table's fence before it goes on from its checkpoint. Below cluster
-// version 7 there is no fence, and it starts again in a new table.
+// The job therefore raises the table's fence before it goes on from its checkpoint.
 #ifndef RINGLEADER_JOBS_TRANSFER_LOAD_JOB_H_
 #define RINGLEADER_JOBS_TRANSFER_LOAD_JOB_H_
 
@@ -38,7 +37,6 @@ class LoadJob : public Job {
   // Enables the stream before the table serves, so that its policy can name it from the start.
   absl::Status EnableGuardedStream(const Table& table);
   absl::Status InstallFence(const Table& table);
-  absl::Status GiveUpTable(const Table& table);
   absl::Status OpenSource();
   absl::Status Load(const Table& table);
   absl::Status Export(const Table& table);

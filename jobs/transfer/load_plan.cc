@@ -35,7 +35,7 @@ void PlanTable(const Table& source, const google::protobuf::RepeatedPtrField<std
   }
 }
 
-// An older release continues the restore from this description.
+// The description marks the table as being filled, and names its job.
 void DescribeInTable(v1::Job& job) {
   v1::RestoreJob spec;
   spec.set_job(job.info().id());

@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/routing/paged_scan.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "jobs/transfer/load_plan.h"
 #include "model/large_items.h"
 
@@ -32,7 +31,7 @@ absl::Status CheckFillable(const JobContext& context, const ClusterView& view,
                            const std::string& name) {
   const auto table = std::ranges::find(view.tables, name, &coordinator::v1::Table::name);
   if (table == view.tables.end()) return absl::OkStatus();
-  if (!model::IsReservedTable(name) || !HasFeature(view.cluster_version, feature::kRedisRestores)) {
+  if (!model::IsReservedTable(name)) {
     return absl::FailedPreconditionError(
         absl::StrCat("Table ", name,
                      " exists already. Restore into an empty cluster before any client uses it, or "

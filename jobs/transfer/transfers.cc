@@ -8,7 +8,6 @@
 #include "client/protocol/table_description.h"
 #include "common/base/status.h"
 #include "common/object_store/s3_bucket.h"
-#include "common/process/features.h"
 
 namespace ringleader::backup {
 namespace {
@@ -71,12 +70,6 @@ absl::StatusOr<std::optional<Transfer>> CheckTransfer(const JobContext& context,
       std::ranges::any_of(request.table().schema().indexes(), &coordinator::v1::Index::has_vector);
   // The indexes are created after the load, which is too late to refuse them.
   if (has_vectors) RETURN_IF_ERROR(client::SchemaOf(request.table()).Validate());
-  if (has_vectors || ProtectionOf(request) != S3Protection() ||
-      (request.format() == "ION" && !request.imports())) {
-    ASSIGN_OR_RETURN(const auto view, context.catalog.View());
-    if (!HasFeature(view.cluster_version, feature::kTransferOptions))
-      return absl::InvalidArgumentError("This import or export needs cluster version 8");
-  }
   if (request.client_token().empty()) return std::nullopt;
   ASSIGN_OR_RETURN(const std::vector<Transfer> known, ListTransfers(context, request.imports()));
   for (const Transfer& earlier : known) {

@@ -3,7 +3,6 @@
 #include "absl/strings/str_cat.h"
 #include "access/table_copies.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "jobs/triggers/event.h"
 #include "jobs/triggers/target_kinds.h"
 
@@ -75,17 +74,13 @@ absl::StatusOr<access::CallerPtr> AdmitOwner(access::Authorizer& authorizer,
 }  // namespace
 
 absl::Status TakeOwnership(access::Authorizer* authorizer, const v1::TriggerRequest& request,
-                           uint32_t cluster_version, v1::StoredTrigger& trigger) {
+                           v1::StoredTrigger& trigger) {
   trigger.clear_owner();
   if (authorizer != nullptr && request.has_caller()) *trigger.mutable_owner() = request.caller();
   if (trigger.has_owner()) trigger.mutable_owner()->clear_is_role();
   if (!trigger.definition().role().empty() || !trigger.owner().identity().role_id().empty()) {
     if (!trigger.has_owner())
       return absl::InvalidArgumentError("a trigger can have a role only in a secured cluster");
-    if (!HasFeature(cluster_version, feature::kTriggerOptions)) {
-      return absl::PermissionDeniedError(
-          "a trigger runs as a role from cluster version 8; use a permanent access key");
-    }
     RETURN_IF_ERROR(PassRole(*authorizer, trigger));
   }
   return AuthorizeOwner(authorizer, trigger);

@@ -11,7 +11,7 @@ namespace ringleader::triggers {
 // Makes the trigger run as its role, or else as the caller of the request. A role session stands
 // for its role. Returns an error unless the caller may do that, and the owner has the rights.
 absl::Status TakeOwnership(access::Authorizer* authorizer, const v1::TriggerRequest& request,
-                           uint32_t cluster_version, v1::StoredTrigger& trigger);
+                           v1::StoredTrigger& trigger);
 // Returns an error unless the trigger's owner may now read its stream, call its target and write
 // its dead letters.
 absl::Status AuthorizeOwner(access::Authorizer* authorizer, const v1::StoredTrigger& trigger);

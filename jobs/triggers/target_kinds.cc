@@ -11,7 +11,6 @@
 #include "common/aws/arn.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "jobs/triggers/kinesis_records.h"
 
 namespace ringleader::triggers {
@@ -69,18 +68,6 @@ absl::Status CheckTarget(const v1::TriggerDefinition& trigger) {
   if (trigger.url().empty() == trigger.function().empty())
     return absl::InvalidArgumentError("a trigger needs either a URL or a function");
   return trigger.url().empty() ? CheckFunctionName(trigger.function()) : absl::OkStatus();
-}
-
-absl::Status CheckTargetVersion(const v1::TriggerDefinition& trigger, uint32_t cluster_version) {
-  absl::string_view feature;
-  if (trigger.calls_max() != 0) feature = "a limit on concurrent calls";
-  if (AwsArn::Parse(trigger.function())) feature = "a function of another account or region";
-  if (!trigger.kinesis_stream().empty() || trigger.kinesis_microseconds())
-    feature = "a Kinesis destination";
-  if (feature.empty() || HasFeature(cluster_version, feature::kTriggerOptions))
-    return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat(feature, " needs cluster version 8; finish the upgrade of the cluster first"));
 }
 
 // An ARN is judged by its name alone, so that a Deny of the name holds for every spelling.

@@ -15,8 +15,6 @@ namespace ringleader::triggers {
 absl::Status CheckPlainName(absl::string_view what, const std::string& name);
 // Returns INVALID_ARGUMENT unless the trigger has exactly one target, whose name is well formed.
 absl::Status CheckTarget(const v1::TriggerDefinition& trigger);
-// Returns INVALID_ARGUMENT if a release of that cluster version would misread the trigger.
-absl::Status CheckTargetVersion(const v1::TriggerDefinition& trigger, uint32_t cluster_version);
 // Returns the rights that the trigger's owner needs to call the target.
 access::CopyPart RightsOnTarget(const v1::TriggerDefinition& trigger);
 

@@ -275,7 +275,7 @@ TriggerService::Result TriggerService::Create(const Request& request, const View
   trigger.set_request_id(request.request_id());
   trigger.set_paused(request.paused());
   *trigger.mutable_start() = request.start();
-  CO_RETURN_IF_ERROR(TakeOwnership(options_.authorizer, request, view.cluster_version, trigger));
+  CO_RETURN_IF_ERROR(TakeOwnership(options_.authorizer, request, trigger));
   CO_RETURN_IF_ERROR(CheckSurroundings(request, view, trigger));
   if (table->state() != v1::TABLE_STATE_ACTIVE || table->updating())
     co_return absl::UnavailableError(absl::StrCat("table ", table->name(), " is not active yet"));
@@ -291,7 +291,7 @@ TriggerService::Result TriggerService::Change(const std::string& method, const R
   } else if (method == "UpdateTrigger") {
     CO_RETURN_IF_ERROR(Redefine(request, view, trigger));
   } else {
-    CO_RETURN_IF_ERROR(TakeOwnership(options_.authorizer, request, view.cluster_version, trigger));
+    CO_RETURN_IF_ERROR(TakeOwnership(options_.authorizer, request, trigger));
   }
   if (method == "ResumeTrigger") {
     trigger.set_paused(false);
@@ -314,7 +314,7 @@ absl::Status TriggerService::Redefine(const Request& request, const View& view,
   ASSIGN_OR_RETURN(*trigger.mutable_definition(),
                    CompleteDefinition(std::move(changed), *options_.targets));
   if (request.has_paused()) trigger.set_paused(request.paused());
-  RETURN_IF_ERROR(TakeOwnership(options_.authorizer, request, view.cluster_version, trigger));
+  RETURN_IF_ERROR(TakeOwnership(options_.authorizer, request, trigger));
   RETURN_IF_ERROR(CheckSurroundings(request, view, trigger));
   if (trigger.definition().parallel_batches() == groups_before) return absl::OkStatus();
   return Regroup(term_.runtime.Map(), trigger);
@@ -322,7 +322,6 @@ absl::Status TriggerService::Redefine(const Request& request, const View& view,
 
 absl::Status TriggerService::CheckSurroundings(const Request& request, const View& view,
                                                const v1::StoredTrigger& trigger) {
-  RETURN_IF_ERROR(CheckTargetVersion(trigger.definition(), view.cluster_version));
   for (auto& [name, other] : triggers_) {
     if (request.refuses_twin() && name != trigger.definition().name() &&
         other.Current().stream().id() == trigger.stream().id() &&

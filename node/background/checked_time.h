@@ -34,8 +34,7 @@ class CheckedTime {
 
   // Records the times that the other regions of global tables have confirmed, by table id.
   void TakeExpiryLimits(std::map<uint64_t, int64_t> limits_us);
-  // Returns the time through which the items of a global table may expire. Below cluster version 8
-  // there is no limit.
+  // Returns the time through which the items of a global table may expire.
   int64_t ExpiryLimitMicros(uint64_t table) const;
 
  private:

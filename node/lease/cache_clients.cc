@@ -87,7 +87,7 @@ void CacheClients::Opened(CacheSessionId session, const CacheCallerOrigin& origi
   client->origin = origin;
   ++client->open_sessions;
   if (client->known_sessions++ == 0) ++client->family->members;
-  sessions_.emplace(session, Session{client, open.takes_revocations()});
+  sessions_.emplace(session, Session{client});
 }
 
 void CacheClients::Ended(CacheSessionId session) {
@@ -179,12 +179,6 @@ LeaseGate::Refusal CacheClients::RefusalOf(CacheSessionId session) const {
   const Client& client = *found->second.client;
   if (IsBlocked(client, now)) return kBlocked;
   return client.ProbationLeft(now) > Duration(0) ? kProbation : kNone;
-}
-
-bool CacheClients::TakesRevocations(CacheSessionId session) const {
-  MutexLock lock(mutex_);
-  const auto found = sessions_.find(session);
-  return found != sessions_.end() && found->second.takes_revocations;
 }
 
 std::string CacheClients::Label(CacheSessionId session) const {

@@ -54,7 +54,6 @@ class CacheClients {
 
   // Returns kNone if the session may get grants and renewals.
   LeaseGate::Refusal RefusalOf(CacheSessionId session) const;
-  bool TakesRevocations(CacheSessionId session) const;
   // Returns the client's name, id and address, also for a while after the session has ended.
   std::string Label(CacheSessionId session) const;
   // Lists the blocks, and the clients with the name or id `only`, or else all that are connected
@@ -68,7 +67,6 @@ class CacheClients {
   struct Family;
   struct Session {
     std::shared_ptr<Client> client;
-    bool takes_revocations = false;
     bool is_open = true;
   };
   using Key = std::tuple<std::string, std::string, std::string>;

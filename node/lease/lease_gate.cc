@@ -356,8 +356,7 @@ void LeaseGate::ForgetRevoked(Sessions::iterator session) {
 }
 
 // No acknowledgement is needed, because a later grant reaches the client behind the revocation.
-void LeaseGate::EvictLapsed(size_t grants, const Instant& now, TakesRevocations takes_revocations,
-                            std::vector<Invalidation>* to_send) {
+void LeaseGate::EvictLapsed(size_t grants, const Instant& now, std::vector<Invalidation>* to_send) {
   std::set<std::pair<Duration, CacheSessionId>> lapsed;
   for (const auto& [id, session] : sessions_) {
     if (!session.keys.empty() && IsOver(session.confirmed, now))
@@ -366,7 +365,6 @@ void LeaseGate::EvictLapsed(size_t grants, const Instant& now, TakesRevocations 
   const size_t before = counts_.holders;
   for (const auto& [confirmed, id] : lapsed) {
     if (before - counts_.holders >= grants) return;
-    if (!takes_revocations(id)) continue;
     RevokeSession(sessions_.find(id), to_send);
     ForgetRevoked(sessions_.find(id));
   }
@@ -379,23 +377,10 @@ bool LeaseGate::EarlierAreOver(const Instant& now) const {
   return before_.none() || UntilEarlierAreOver(now) <= Duration(0);
 }
 
-void LeaseGate::Revoke(TakesRevocations takes_revocations, std::vector<Invalidation>* to_send) {
+void LeaseGate::Revoke(std::vector<Invalidation>* to_send) {
   revoking_ = true;
   for (auto session = sessions_.begin(); session != sessions_.end(); ++session) {
-    if (session->second.keys.empty()) continue;
-    if (takes_revocations(session->first)) {
-      RevokeSession(session, to_send);
-      continue;
-    }
-    std::set<std::string> names;
-    for (const auto& [name, fill] : session->second.keys) names.insert(name);
-    for (const std::string& name : names) {
-      const auto key = keys_.find(name);
-      Uncount(key);
-      InvalidateHolder(key, session->first, to_send);
-      key->second.holders.erase(session->first);
-      Count(key);
-    }
+    if (!session->second.keys.empty()) RevokeSession(session, to_send);
   }
 }
 

@@ -191,11 +191,8 @@ class LeaseGate {
   void Ended(CacheSessionId session);
   // Returns the waits that have finished since the previous call.
   std::vector<HolderWait> TakeFinishedWaits() { return std::exchange(finished_waits_, {}); }
-  // Returns true if the session's client understands a revocation.
-  using TakesRevocations = absl::FunctionRef<bool(CacheSessionId)>;
   // Revokes sessions whose grants have run out, the longest lapsed first, until `grants` are freed.
-  void EvictLapsed(size_t grants, const Instant& now, TakesRevocations takes_revocations,
-                   std::vector<Invalidation>* to_send);
+  void EvictLapsed(size_t grants, const Instant& now, std::vector<Invalidation>* to_send);
 
   // --- The end of eras ------------------------------------------------------------------------
 
@@ -210,7 +207,7 @@ class LeaseGate {
     before_term_ = Duration(0);
   }
   // Before a planned transfer: nothing is granted or renewed any more, everything is called back.
-  void Revoke(TakesRevocations takes_revocations, std::vector<Invalidation>* to_send);
+  void Revoke(std::vector<Invalidation>* to_send);
   // Nothing that was granted is valid any more: an entry with kCloseAll may be proposed.
   bool IsRevoked(const Instant& now);
   // The transfer did not happen. Grants need new eras if the closing entry was applied.

@@ -10,7 +10,6 @@
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "common/process/cluster_version.h"
-#include "common/process/features.h"
 #include "common/process/server_name.h"
 
 namespace ringleader {
@@ -118,7 +117,6 @@ void Agent::TakeRegistration(const std::string& message) {
   coordinator::v1::RegisterResponse response;
   if (!response.ParseFromString(message)) return BeginAgain("an answer that can't be read");
   const coordinator::v1::Outcome& outcome = response.outcome();
-  cluster_version_ = std::max(cluster_version_, response.cluster_version());
   if (outcome.error() != coordinator::v1::ERROR_NONE) {
     if (outcome.error() == coordinator::v1::ERROR_CONFLICT && refused_ != outcome.message()) {
       refused_ = outcome.message();
@@ -143,7 +141,6 @@ void Agent::TakeRegistration(const std::string& message) {
     if (outcome.leader_address().empty()) failed_addresses_.clear();
     const bool needs_relay = outcome.error() == coordinator::v1::ERROR_NOT_LEADER &&
                              std::ranges::count(failed_addresses_, address_) > 0 && !was_relayed &&
-                             HasFeature(cluster_version_, feature::kDetours) &&
                              !MUTANT("no-relayed-reports");
     if (sends_copy_ || needs_relay) address_ = asked;
     is_relayed_ = needs_relay || (sends_copy_ && was_relayed);
@@ -161,8 +158,6 @@ void Agent::TakeRegistration(const std::string& message) {
   formation_ = response.formation();
   if (std::exchange(node_, response.node()) == 0)
     LogInfo("registered as ", ServerLabel("node", node_, options_.name));
-  lacks_name_ =
-      !options_.name.empty() && !HasFeature(response.cluster_version(), feature::kServerNames);
   Attend();
   Watch();
 }
@@ -211,8 +206,6 @@ void Agent::Watch() {
                        if (!update.ParseFromString(message)) return;
                        if (update.formation() != agent.formation_) return;
                        agent.map_version_ = update.version();
-                       agent.cluster_version_ =
-                           std::max(agent.cluster_version_, update.cluster_version());
                        agent.retry_.Reset();
                        agent.host_.map(update);
                        agent.FollowOwnRecord(update);
@@ -243,8 +236,6 @@ void Agent::FollowOwnRecord(const coordinator::v1::MapUpdate& update) {
     if (refused_.empty()) LogWarning("this node was removed from its cluster; stop it");
     refused_ = "this node was removed; it can return with an empty disk";
   }
-  if (lacks_name_ && HasFeature(update.cluster_version(), feature::kServerNames))
-    BeginAgain("the cluster can now record this node's name");
 }
 
 void Agent::BeginAgain(absl::string_view why) {
@@ -270,11 +261,9 @@ void Agent::Tick() {
   if (watch_ != nullptr && ++silent_ticks_ * options_.report_period >= options_.silence_max) {
     GiveUpOn("the coordinator has been unresponsive for too long");
   }
-  // The metadata leaders of older clusters may have nothing to send.
   if (attendance_ != nullptr &&
       (++attended_ticks_ - last_directive_tick_) * options_.report_period >=
-          directive_silence_max_ &&
-      HasFeature(cluster_version_, feature::kDetours)) {
+          directive_silence_max_) {
     directive_silence_max_ = std::min(2 * directive_silence_max_, options_.silence_max);
     GiveUpOn("the metadata leader's directives have ceased");
   }

@@ -125,7 +125,6 @@ class Agent {
   bool sends_copy_ = false;                    // that coordinator has asked for it
   bool is_relayed_ = false;                    // it passes the calls on to the metadata leader
   std::vector<std::string> failed_addresses_;  // the latest is last
-  uint32_t cluster_version_ = 0;
   bool stopped_ = false;
   std::string refused_;
   async::Backoff retry_{options_.retry_min, options_.retry_max};
@@ -134,7 +133,6 @@ class Agent {
   std::shared_ptr<Call> watch_;
   uint64_t formation_ = 0;
   uint64_t node_ = 0;
-  bool lacks_name_ = false;  // the cluster's version was too low to record it
   uint64_t map_version_ = 0;
   uint64_t report_sequence_ = 0;
   int ticks_ = 0;

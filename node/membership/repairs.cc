@@ -58,14 +58,7 @@ bool Repairs::HoldsHash(const coordinator::v1::RebuildReplica& directive) const 
 void Repairs::Rebuild(const coordinator::v1::RebuildReplica& directive) {
   const ReplicaPointer open = runtime_.Find(directive.partition());
   if (open == nullptr || !MayRebuild(open->view())) return;
-  if (!directive.bad_file().empty()) {
-    scrub_.Rebuild(directive.partition(), directive.replica(), directive.bad_file());
-  } else if (HoldsHash(directive)) {
-    runtime_.RebuildReplica(
-        directive.partition(), directive.replica(),
-        absl::DataLossError(
-            absl::StrCat("its state is not its peers' at index ", directive.hash().index())));
-  }
+  scrub_.Rebuild(directive.partition(), directive.replica(), directive.bad_file());
 }
 
 }  // namespace ringleader

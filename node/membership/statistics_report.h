@@ -3,16 +3,12 @@
 #define RINGLEADER_NODE_MEMBERSHIP_STATISTICS_REPORT_H_
 
 #include "node/background/leader_statistics.h"
-#include "node/partition/state/registry.h"
 #include "ringleader/coordinator/v1/membership.pb.h"
 
 namespace ringleader {
 
-// Adds the changed figures to the report of a leader, which must then be sent. Below cluster
-// version 9 it also lists the empty tables, and the caller must call ForgetReports after each
-// round.
-void AddStatistics(LeaderStatistics& leaders, const Registry& registry,
-                   coordinator::v1::ReplicaReport& report);
+// Adds the changed figures to the report of a leader, which must then be sent.
+void AddStatistics(LeaderStatistics& leaders, coordinator::v1::ReplicaReport& report);
 
 }  // namespace ringleader
 

@@ -7,7 +7,6 @@
 #include "common/metrics/counters.h"
 #include "common/metrics/metric_text.h"
 #include "common/net/unary_client.h"
-#include "common/process/features.h"
 #include "ringleader/coordinator/v1/gateways.pb.h"
 
 namespace ringleader {
@@ -25,7 +24,6 @@ class TrafficReporter {
       : client_(network, executor), sources_(std::move(sources)), incarnation_(incarnation) {}
 
   void Report() {
-    if (!HasFeature(sources_.registry.cluster_version(), feature::kNodeTraffic)) return;
     coordinator::v1::TrafficRequest report;
     report.set_incarnation(incarnation_);
     *report.mutable_counts() = Count();

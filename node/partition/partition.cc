@@ -6,7 +6,6 @@
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "node/execution/reads.h"
 #include "node/partition/queue/footprints.h"
 #include "node/partition/state/stream_reads.h"
@@ -192,9 +191,7 @@ bool Partition::IsCompactedForSplit() {
 }
 
 void Partition::BeginSeal(const ReplicaPointer& replica, model::Token token, bool by_load) {
-  if (!IsCompactedForSplit() || !FlushForSplit() || leader_ == nullptr ||
-      !HasFeature(place_.registry.cluster_version(), feature::kSplits))
-    return;
+  if (!IsCompactedForSplit() || !FlushForSplit() || leader_ == nullptr) return;
   const model::TokenRange range = *state().range;
   if (token == 0) {
     const auto median = by_load ? usage_.MedianOfLoad() : usage_.MedianOfBytes();
@@ -411,10 +408,6 @@ LeaseGate::Refusal Partition::TryGrant(const Turn& turn, const CacheFill& fill,
   // How large the item is is not known yet: a lane of which half is free has room for any.
   if (!place_.cache_sessions->HasRoom(fill.session, 0)) return LeaseGate::Refusal::kLaneFull;
   if (!place_.cache_sessions->MayGrant()) return LeaseGate::Refusal::kHolders;
-  // An older build stops at an era, or ignores that of a collection.
-  const Feature& needed =
-      fill.request.has_query() ? feature::kCachedQueries : feature::kCachedItems;
-  if (!HasFeature(place_.registry.cluster_version(), needed)) return LeaseGate::Refusal::kOff;
   if (leader_ == nullptr) return LeaseGate::Refusal::kOff;
   // A grant cannot be parked. The plain read loads the blocks, so the next fill gets a lease.
   if (state_.store().ReadsWait() && !state_.store().IsInMemory(FootprintOf(fill.request, state_)))

@@ -40,7 +40,7 @@ class Bitmap : public Collection<1> {
   void RequirePages(Span bytes) const;
   // Replaces bytes. A gap after the end reads as zeros.
   void Write(size_t offset, absl::string_view bytes);
-  // Makes it sparse, in constant time. That form needs cluster version 10.
+  // Makes it sparse, in constant time.
   void AllowGaps();
 
  private:

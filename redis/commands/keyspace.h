@@ -124,11 +124,6 @@ class Keyspace {
   // The bits of notify-keyspace-events (notifications.h).
   uint32_t& events() { return events_; }
 
-  // Set if long bitmaps may be stored in pages, which needs cluster version 8.
-  bool& pages_bitmaps() { return pages_bitmaps_; }
-  // Set if they may be sparse, which needs cluster version 10.
-  bool& allows_gaps() { return allows_gaps_; }
-
   // The bytes of pages that Find may still change to erase expired fields.
   size_t& erasable_bytes() { return erasable_bytes_; }
   // Returns the hashes with pages in which Find has met expired fields, also in undone commands.
@@ -188,8 +183,6 @@ class Keyspace {
   std::vector<Publication> publications_;
   std::optional<Wait> wait_;
   uint32_t events_ = 0;
-  bool pages_bitmaps_ = false;
-  bool allows_gaps_ = false;
   size_t erasable_bytes_ = 1 << 20;
   std::set<Key> expired_hashes_;
   size_t expanded_bytes_ = 0;

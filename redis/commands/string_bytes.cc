@@ -6,18 +6,6 @@
 #include "absl/strings/str_cat.h"
 
 namespace ringleader::redis {
-namespace {
-
-absl::Status CheckGrownLength(size_t length, bool allows_gaps) {
-  if (length > kSparseBytesMax)
-    return Refusal("string exceeds maximum allowed size (proto-max-bulk-len)");
-  if (allows_gaps || length <= kStringBytesMax) return absl::OkStatus();
-  return Refusal(absl::StrCat("strings above ", kStringBytesMax,
-                              " bytes need cluster version 10: run `ringctl cluster version "
-                              "--raise`"));
-}
-
-}  // namespace
 
 absl::StatusOr<StringBytes> StringBytes::Find(Call& call, size_t at) {
   if (Bitmap* const bitmap = call.FindBitmap(at))
@@ -30,26 +18,25 @@ absl::StatusOr<StringBytes> StringBytes::Grow(Call& call, size_t at, size_t leng
                                               size_t flat_bytes_max) {
   Keyspace& keyspace = call.keyspace;
   ASSIGN_OR_RETURN(StringBytes bytes, Find(call, at));
-  // A gateway whose map is behind may meet a bitmap that is sparse already.
-  const bool allows_gaps = keyspace.allows_gaps() || bytes.is_sparse();
-  RETURN_IF_ERROR(CheckGrownLength(length, allows_gaps));
+  if (length > kSparseBytesMax)
+    return Refusal("string exceeds maximum allowed size (proto-max-bulk-len)");
   length = std::max(length, bytes.length());
   if (bytes.paged_ == nullptr) {
     ASSIGN_OR_RETURN(bytes.flat_, call.EditString(at));
-    if (length <= flat_bytes_max || !keyspace.pages_bitmaps()) {
+    if (length <= flat_bytes_max) {
       keyspace.Charge(length - bytes.flat_->size());
       bytes.flat_->resize(length);
       return bytes;
     }
     Bitmap paged;
-    if (allows_gaps) paged.AllowGaps();
+    paged.AllowGaps();
     paged.Write(0, *bytes.flat_);
     ASSIGN_OR_RETURN(Value* const value, call.Find(at));
     bytes = {keyspace, nullptr, &value->data.emplace<Bitmap>(std::move(paged))};
   }
   call.MarkChanged(at);
   if (bytes.length() < length) {
-    if (allows_gaps) bytes.paged_->AllowGaps();
+    bytes.paged_->AllowGaps();
     bytes.Write(length, "");
   }
   if (keyspace.has_missing()) return absl::UnavailableError("ERR pages have not been read");

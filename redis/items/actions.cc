@@ -45,12 +45,9 @@ absl::StatusOr<data::v1::Request> ActionOfSlot(const Key& key, const Slot& slot,
   const std::optional<Value> paged =
       options.pages_strings ? PagedIfLong(*slot.value) : std::nullopt;
   const Value& value = paged.has_value() ? *paged : *slot.value;
-  // A gateway whose map is behind may meet a collection that already has pages.
-  const bool has_roots =
-      NeedsRoots(value) && (value.space().generation != 0 || options.allows_roots);
   std::optional<model::Item> item =
-      has_roots ? ItemWithRoots(key, value, slot.stored_generation, random, records)
-                : ItemOf(key.name, value);
+      NeedsRoots(value) ? ItemWithRoots(key, value, slot.stored_generation, random, records)
+                        : ItemOf(key.name, value);
   if (!item.has_value()) {
     return absl::OutOfRangeError(absl::StrCat("ERR a value or an element may have at most ",
                                               kValueBytesMax, " bytes; nothing was changed"));

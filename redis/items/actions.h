@@ -12,9 +12,8 @@
 namespace ringleader::redis {
 
 struct WriteOptions {
-  bool allows_roots = true;    // the cluster has version 7, which every stream requires
   uint32_t events = 0;         // the bits of notify-keyspace-events
-  bool pages_strings = false;  // a string above kValueBytesMax gets pages, from version 8
+  bool pages_strings = false;  // a string above kValueBytesMax gets pages
 };
 
 // Returns the encoded key attributes of a key's item.

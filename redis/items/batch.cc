@@ -27,8 +27,6 @@ class BatchRun {
         keyspace_(partition.now_ms, std::max(partition.latest_ms, batch.latest_ms())),
         random_(batch.seed()) {
     keyspace_.events() = batch.events();
-    keyspace_.pages_bitmaps() = partition.pages_bitmaps;
-    keyspace_.allows_gaps() = partition.allows_gaps;
     keyspace_.expanded_bytes_max() = kBatchItemBytesMax;
   }
 
@@ -149,9 +147,6 @@ bool BatchRun::Finish(BatchEffects& effects) {
   };
   std::vector<Record> records;
   for (const auto& [key, slot] : keyspace_.slots()) {
-    if (!partition_.expires_fields && slot.value.has_value() &&
-        slot.value->expiring_hash() != nullptr)
-      return false;
     absl::StatusOr<data::v1::Request> action =
         ActionOfSlot(key, slot, {.events = keyspace_.events()}, random_, records);
     if (!action.ok() || !add(*std::move(action))) return false;

@@ -25,9 +25,6 @@ struct PartitionView {
   absl::FunctionRef<bool(const model::Item&)> owns;
   // Returns the encoded item, if it exists. Fails if another partition owns it.
   absl::FunctionRef<absl::StatusOr<std::optional<std::string>>(const model::Item&)> read;
-  bool pages_bitmaps = false;   // as in Keyspace
-  bool expires_fields = false;  // the cluster has version 9
-  bool allows_gaps = false;     // as in Keyspace
 };
 
 struct BatchEffects {

@@ -78,7 +78,7 @@ struct ReplicaPlace {
   class SnapshotSender& snapshots;
   ReplicationCounters& counters;
   const ReplicaOptions& options;
-  const std::atomic<bool>& sends_releases;  // all members know MessageKind::kRelease
+  const std::atomic<bool>& sends_releases;  // see Runtime::EnableReleases
   // Sends what the worker's turns have queued, once, behind the tasks that wait now: so that turns
   // of many groups share a frame. On the worker.
   std::function<void()> flush_soon;

@@ -99,7 +99,7 @@ class Runtime : public TransportHandler {
   // Makes all replicas checked, unless suspensions() has passed the value from before the check.
   void Confirm(uint64_t suspensions);
 
-  // States that all members know MessageKind::kRelease. Until then only leaders keep history.
+  // Lets followers keep history too (MessageKind::kRelease). Otherwise only leaders do.
   void EnableReleases() { sends_releases_ = true; }
   // See SnapshotSender::set_pressure.
   void PaceSnapshots(double pressure) { sender_->set_pressure(pressure); }

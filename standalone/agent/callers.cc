@@ -22,12 +22,14 @@ std::string LinesOf(const Credentials& keys) {
   return absl::StrCat(keys.access_key_id, "\n", keys.secret_access_key, "\n", keys.session_token);
 }
 
-Caller CallerOf(const Credentials& credentials, const std::string& answer, Duration asked_boot) {
+absl::StatusOr<Caller> CallerOf(const Credentials& credentials, const std::string& answer,
+                                Duration asked_boot) {
   access::v1::CallResponse response;
   const auto described =
       response.ParseFromString(answer) ? access::VerdictClass::Parse(response) : std::nullopt;
-  if (!described.has_value()) return {credentials, DigestOf(credentials)};
-  Caller caller{credentials, described->id, /*is_described=*/true, described->are_reads_alike};
+  if (!described.has_value())
+    return absl::UnavailableError("the coordinator has not described the credentials; upgrade it");
+  Caller caller{credentials, described->id, described->are_reads_alike};
   // The coordinator's clock has whole seconds.
   if (described->seconds_left.has_value())
     caller.expires_boot = asked_boot + std::chrono::seconds(*described->seconds_left - 1);
@@ -35,10 +37,6 @@ Caller CallerOf(const Credentials& credentials, const std::string& answer, Durat
 }
 
 }  // namespace
-
-std::string DigestOf(const Credentials& credentials) {
-  return absl::BytesToHexString(crypto::Sha256(LinesOf(credentials)));
-}
 
 Callers::Callers(const ClusterSettings& settings, Executor& executor)
     : coordinators_(settings.client.coordinators),

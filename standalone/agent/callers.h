@@ -16,15 +16,11 @@
 
 namespace ringleader::agent {
 
-// Returns the digest by which the first protocol names credentials.
-std::string DigestOf(const Credentials& credentials);
-
 // The default value is that of every caller in an open cluster.
 struct Caller {
   Credentials credentials;
   std::string class_id = {};
   // False if the coordinators are too old for classes. The class then has only these credentials.
-  bool is_described = false;
   bool are_reads_alike = false;
   Duration expires_boot = Duration::max();
 };

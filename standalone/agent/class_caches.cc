@@ -39,7 +39,7 @@ const ClassCaches::Cache* ClassCaches::For(const Caller& caller) {
     if (!MakeRoom(now)) return nullptr;
     const CachePtr added = caches_[caller.class_id] = std::make_shared<Cache>(
         Cache{caller.class_id, std::make_shared<LeaseHolder>(caller), random_.Next(), now});
-    if (caller.is_described) Confirm(added);
+    if (callers_ != nullptr) Confirm(added);
   }
   const CachePtr& cache = caches_.at(caller.class_id);
   cache->used_boot = now;

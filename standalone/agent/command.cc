@@ -5,13 +5,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <csignal>
 #include <cstdio>
 #include <functional>
 #include <utility>
 
-#include "client/aws_profile.h"
 #include "client/cache/client_name.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
@@ -29,11 +27,8 @@ namespace ringleader::agent {
 namespace {
 
 constexpr int kStopCheckMs = 100;
-constexpr std::array kProtocols = {Protocol::kFirst, Protocol::kSecond};
 // The heap and the stacks of a working agent with an empty cache.
 constexpr int64_t kBesideCacheBytes = 14 << 20;
-
-using Sockets = std::array<UserSocket, kProtocols.size()>;
 
 struct Settings {
   void Define(OptionSet& options) {
@@ -81,16 +76,7 @@ absl::StatusOr<std::unique_ptr<Dispatcher>> NewDispatcher(const Settings& settin
   if (settings.route == "direct") cluster.route = client::RouteMode::kDirect;
   if (settings.route == "coordinators") cluster.route = client::RouteMode::kCoordinators;
   ASSIGN_OR_RETURN(cluster.identity, client::OpenCertificates(settings.client.certificates));
-  Credentials own;
-  // A plug-in of the first protocol puts the credentials into the environment, and one of the
-  // second has no use for those of the user's profile.
-  if (cluster.identity != nullptr && settings.stops_when_unused) {
-    own = CredentialsFromEnvironment();
-  } else if (cluster.identity != nullptr) {
-    ASSIGN_OR_RETURN(const auto find, client::FindCredentials(""));
-    own = find();
-  }
-  return std::make_unique<Dispatcher>(std::move(cluster), own, EntryBytesOf(settings, board), board,
+  return std::make_unique<Dispatcher>(std::move(cluster), EntryBytesOf(settings, board), board,
                                       loop);
 }
 
@@ -103,14 +89,13 @@ int TakeStandardError() {
 }
 
 // Returns true if the agent stops because it is unused.
-bool AcceptUntilStop(Sockets& sockets, const board::Writer& board, redis::EventLoop& loop,
+bool AcceptUntilStop(UserSocket& socket, const board::Writer& board, redis::EventLoop& loop,
                      Dispatcher& dispatcher, bool stops_when_unused) {
   // Each session holds one reference.
   const auto programs = std::make_shared<Programs>(dispatcher, stops_when_unused);
-  pollfd watched[] = {{.fd = sockets[0].descriptor(), .events = POLLIN},
-                      {.fd = sockets[1].descriptor(), .events = POLLIN},
+  pollfd watched[] = {{.fd = socket.descriptor(), .events = POLLIN},
                       {.fd = stops_when_unused ? TakeStandardError() : -1}};
-  pollfd& starter = watched[sockets.size()];
+  pollfd& starter = watched[1];
   HeapTrimmer trimmer;
   Duration trimmed = SystemClock().Now().boot;
   while (!standalone::IsStopPending()) {
@@ -123,31 +108,28 @@ bool AcceptUntilStop(Sockets& sockets, const board::Writer& board, redis::EventL
       return true;
     if (events <= 0) continue;
     if (starter.revents != 0) close(std::exchange(starter.fd, -1));
-    for (size_t i = 0; i < sockets.size(); ++i) {
-      const int connection = watched[i].revents == 0 ? -1 : sockets[i].Accept(board);
-      if (connection < 0) continue;
-      loop.executor().Post([&loop, connection, programs, protocol = kProtocols[i]] {
-        const auto handler = std::make_shared<const Handler>(programs->HandlerFor(connection));
-        std::make_shared<Session>(loop.Adopt(connection), loop.executor(), protocol, handler)
-            ->TakeRequests();
-      });
-    }
+    const int connection = watched[0].revents == 0 ? -1 : socket.Accept(board);
+    if (connection < 0) continue;
+    loop.executor().Post([&loop, connection, programs] {
+      const auto handler = std::make_shared<const Handler>(programs->HandlerFor(connection));
+      std::make_shared<Session>(loop.Adopt(connection), loop.executor(), handler)->TakeRequests();
+    });
   }
   return false;
 }
 
-absl::Status Serve(Sockets& sockets, const board::Writer& board, redis::EventLoop& loop,
+absl::Status Serve(UserSocket& socket, const board::Writer& board, redis::EventLoop& loop,
                    Dispatcher& dispatcher, bool stops_when_unused) {
   client::Awaited<absl::Status> prepared;
   loop.executor().Post([&] {
     dispatcher.Prepare([&prepared](absl::Status status) { prepared.Done()(std::move(status)); });
   });
   RETURN_IF_ERROR(prepared.Wait());
-  for (UserSocket& socket : sockets) RETURN_IF_ERROR(socket.Listen());
+  RETURN_IF_ERROR(socket.Listen());
   std::puts("The agent is ready.");
   std::fflush(stdout);
-  if (AcceptUntilStop(sockets, board, loop, dispatcher, stops_when_unused)) {
-    // The sockets stay open meanwhile, so that a program that exits now waits for the release.
+  if (AcceptUntilStop(socket, board, loop, dispatcher, stops_when_unused)) {
+    // The socket stays open meanwhile, so that a program that exits now waits for the release.
     client::Awaited<bool> released;
     loop.executor().Post([&] { dispatcher.ReleaseLeases([&released] { released.Done()(true); }); });
     released.Wait();
@@ -169,20 +151,17 @@ absl::Status RunCommand(int argc, const char* const* argv) {
   // Both would hold memory beyond the budget.
   prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
   HeapTrimmer::LimitThreadCaches(static_cast<uint64_t>(settings.cache_bytes));
-  Sockets sockets;
-  for (size_t i = 0; i < sockets.size(); ++i) {
-    const absl::Status bound = sockets[i].Bind(kProtocols[i], settings.name);
-    // Several workers may start the same agent at once.
-    if (absl::IsFailedPrecondition(bound) && settings.stops_when_unused) return absl::OkStatus();
-    RETURN_IF_ERROR(bound);
-  }
+  UserSocket socket;
+  const absl::Status bound = socket.Bind(settings.name);
+  // Several workers may start the same agent at once.
+  if (absl::IsFailedPrecondition(bound) && settings.stops_when_unused) return absl::OkStatus();
+  RETURN_IF_ERROR(bound);
   ASSIGN_OR_RETURN(const auto board,
                    board::Writer::Create(settings.cache_bytes, Random(SystemEntropy()).Next()));
   const auto loop = redis::EventLoop::Start(SystemThreads(), "agent-sockets");
   ASSIGN_OR_RETURN(const auto dispatcher, NewDispatcher(settings, *board, loop->executor()));
-  const absl::Status served =
-      Serve(sockets, *board, *loop, *dispatcher, settings.stops_when_unused);
-  for (UserSocket& socket : sockets) socket.Close();
+  const absl::Status served = Serve(socket, *board, *loop, *dispatcher, settings.stops_when_unused);
+  socket.Close();
   loop->executor().Stop();
   return served;
 }

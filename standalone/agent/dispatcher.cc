@@ -22,53 +22,38 @@ constexpr Duration kScopeLifeMax = std::chrono::hours(24);
 
 }  // namespace
 
-Dispatcher::Dispatcher(ClusterSettings settings, Credentials own, uint64_t cache_bytes,
-                       board::Writer& board, Executor& executor)
+Dispatcher::Dispatcher(ClusterSettings settings, uint64_t cache_bytes, board::Writer& board,
+                       Executor& executor)
     : settings_(std::move(settings)),
-      own_(std::move(own)),
-      own_digest_(DigestOf(own_)),
       executor_(executor),
       callers_(settings_.identity == nullptr ? nullptr
                                              : std::make_unique<Callers>(settings_, executor)),
       caches_(settings_, cache_bytes, board, callers_.get(), executor) {}
 
 void Dispatcher::Prepare(std::function<void(absl::Status)> done) {
-  if (callers_ != nullptr && own_.access_key_id.empty()) return done(absl::OkStatus());
-  FindCaller(own_, [this, done](const absl::StatusOr<Caller>& caller) {
-    if (!caller.ok()) return done(caller.status());
-    const ClassCaches::Cache* const cache = caches_.For(*caller);
-    if (cache != nullptr && (cache->service != nullptr || !cache->trouble.ok()))
-      return done(cache->trouble);
-    executor_.PostAfter(kConnectPollPeriod, [this, done] { Prepare(done); });
-  });
+  if (callers_ != nullptr) return done(absl::OkStatus());
+  const ClassCaches::Cache* const cache = caches_.For(Caller());
+  if (cache != nullptr && (cache->service != nullptr || !cache->trouble.ok()))
+    return done(cache->trouble);
+  executor_.PostAfter(kConnectPollPeriod, [this, done] { Prepare(done); });
 }
 
 void Dispatcher::FindCaller(const Credentials& credentials, const Callers::Found& found) {
   callers_ == nullptr ? found(Caller()) : callers_->Find(credentials, found);
 }
 
-void Dispatcher::Handle(Protocol protocol, const std::string& text, Respond respond) {
-  const bool is_first = protocol == Protocol::kFirst;
-  const size_t count = is_first ? 4 : 6;
-  std::vector<std::string> lines =
-      absl::StrSplit(text, absl::MaxSplits('\n', static_cast<int>(count) - 1));
-  if (lines.size() != count) {
-    return respond({Reply::kFailed, is_first ? "a request to the agent needs four lines"
-                                             : "a request to the agent needs six lines"});
-  }
+void Dispatcher::Handle(const std::string& text, Respond respond) {
+  std::vector<std::string> lines = absl::StrSplit(text, absl::MaxSplits('\n', 5));
+  if (lines.size() != 6) return respond({Reply::kFailed, "a request to the agent needs six lines"});
   if (absl::StrContains(lines[1], "/secured/") != (callers_ != nullptr)) {
     return respond({Reply::kFailed, "the endpoint belongs to cluster " + lines[1] +
                                         ", but the agent runs " + (callers_ ? "with" : "without") +
                                         " certificates"});
   }
-  if (is_first && callers_ != nullptr && lines[2] != own_digest_)
-    return respond({Reply::kFailed, "the agent has other credentials than the client"});
-  const Credentials credentials = is_first ? own_ : Credentials{lines[2], lines[3], lines[4]};
+  const Credentials credentials{lines[2], lines[3], lines[4]};
   ReadService::Request request{std::move(lines[0]), std::move(lines[1]), std::move(lines.back())};
-  FindCaller(credentials, [this, is_first, asked = std::move(request), reply = std::move(respond)](
+  FindCaller(credentials, [this, asked = std::move(request), reply = std::move(respond)](
                               const absl::StatusOr<Caller>& caller) mutable {
-    // The first protocol has no grant that would end with the credentials.
-    if (caller.ok() && is_first) asked.ticket_expires_boot = caller->expires_boot;
     if (caller.ok()) return Serve(*caller, std::move(asked), std::move(reply));
     if (IsRefusal(caller.status())) return reply(Reply::Declined("credentials_refused"));
     reply({Reply::kFailed, std::string(caller.status().message())});
@@ -84,7 +69,7 @@ void Dispatcher::Serve(const Caller& caller, ReadService::Request request, Respo
   if (cache == nullptr) return respond(Reply::Declined("too_many_identities"));
   if (!cache->trouble.ok()) return respond({Reply::kFailed, std::string(cache->trouble.message())});
   const bool is_confirmed = !cache->confirmation->Load().IsOver(now);
-  const bool is_ready = cache->service != nullptr && (is_confirmed || !caller.is_described);
+  const bool is_ready = cache->service != nullptr && (is_confirmed || callers_ == nullptr);
   if (!is_ready && !may_wait_until.has_value())
     may_wait_until = cache->created_boot + kNewCacheWait;
   if (!is_ready && now.boot < *may_wait_until) {

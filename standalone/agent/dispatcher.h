@@ -1,4 +1,4 @@
-// Dispatcher reads the requests of both protocols, and gives each to the cache of its caller.
+// Dispatcher reads the requests of the plug-ins, and gives each to the cache of its caller.
 //
 // Threads: the executor that it is given, which is stopped before it is destroyed.
 #ifndef RINGLEADER_STANDALONE_AGENT_DISPATCHER_H_
@@ -15,15 +15,13 @@ namespace ringleader::agent {
 
 class Dispatcher {
  public:
-  // The first protocol has no room for credentials, so it serves only callers with `own`, which may
-  // be empty. The board outlives this object.
-  Dispatcher(ClusterSettings settings, Credentials own, uint64_t cache_bytes, board::Writer& board,
+  //   The board outlives this object.
+  Dispatcher(ClusterSettings settings, uint64_t cache_bytes, board::Writer& board,
              Executor& executor);
 
-  // Connects the cache of the agent's own credentials, unless it needs some and has none. Calls
-  // `done` once.
+  // Connects the cache of an open cluster. Calls `done` once.
   void Prepare(std::function<void(absl::Status)> done);
-  void Handle(Protocol protocol, const std::string& text, Respond respond);
+  void Handle(const std::string& text, Respond respond);
   // Calls `done` on another thread when all leases are released. A later read takes new ones.
   void ReleaseLeases(Task done) { caches_.ReleaseAll(std::move(done)); }
 
@@ -33,8 +31,6 @@ class Dispatcher {
              std::optional<Duration> may_wait_until = std::nullopt);
 
   const ClusterSettings settings_;
-  const Credentials own_;
-  const std::string own_digest_;
   Executor& executor_;
   const std::unique_ptr<Callers> callers_;  // null in an open cluster
   ClassCaches caches_;

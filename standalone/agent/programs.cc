@@ -17,11 +17,10 @@ Handler Programs::HandlerFor(int connection) {
   std::shared_ptr<Program> program = programs_[peer.pid].lock();
   if (program == nullptr)
     programs_[peer.pid] = program = std::make_shared<Program>(Program{peer.pid});
-  return [self = shared_from_this(), program](Protocol protocol, const std::string& request,
-                                              Respond respond) {
+  return [self = shared_from_this(), program](const std::string& request, Respond respond) {
     program->has_left = request.starts_with("Leave\n");
     if (program->has_left) return self->Leave(*program, respond);
-    self->dispatcher_.Handle(protocol, request, std::move(respond));
+    self->dispatcher_.Handle(request, std::move(respond));
   };
 }
 

@@ -72,7 +72,6 @@ struct ReadService::Read {
   bool needs_verdict = false;
   bool relies_on_class = false;
   bool is_repeated = false;
-  Duration expires_boot{0};
   std::array<uint64_t, client::kUncachedNames.size()> uncached{};  // the counts at its start
   Respond respond;
 };
@@ -117,7 +116,6 @@ void ReadService::Handle(const Request& request, Respond respond) {
   read->tables = TablesOf(*parsed);
   read->needs_verdict = differs && !request.are_reads_alike;
   read->relies_on_class = request.is_class_shared || (differs && request.are_reads_alike);
-  read->expires_boot = request.ticket_expires_boot;
   read->is_repeated = IsRepeated(request);
   // Reading twice pays only for a result that is used again.
   if (read->needs_verdict && !read->is_repeated) return respond(Reply::Declined("rarely_read"));
@@ -201,7 +199,7 @@ Reply ReadService::WithTicket(const Read& read, std::string body) {
     if (confirmed.has_value()) claims.push_back(*confirmed);
     const Duration verdict_ends =
         read.needs_verdict ? SystemClock().Now().boot + kVerdictLife : Duration::max();
-    reply.ticket = board_.TicketOf(claims, std::min(verdict_ends, read.expires_boot));
+    reply.ticket = board_.TicketOf(claims, verdict_ends);
   }
   return reply;
 }

@@ -28,7 +28,6 @@ class ReadService {
     // The connection may have other credentials than the caller.
     bool is_class_shared = false;
     bool are_reads_alike = false;  // as in access/verdict_class.h
-    Duration ticket_expires_boot = Duration::max();
   };
 
   // The connection has a cache and a map. The board outlives this object. A ticket that relies on

@@ -11,9 +11,6 @@
 
 namespace ringleader::agent {
 
-// The number is part of the socket's name.
-enum class Protocol : uint8_t { kFirst = 1, kSecond = 2 };
-
 struct Reply {
   enum Kind : uint32_t {
     kAnswer = 0,
@@ -26,8 +23,7 @@ struct Reply {
 
   Kind kind = kDeclined;
   std::string body = {};
-  std::string ticket = {};  // empty: the result may not be kept
-  // Only the second protocol has the remaining fields.
+  std::string ticket = {};        // empty: the result may not be kept
   absl::string_view reason = {};  // a constant; why there is no ticket
   uint64_t scope = 0;             // callers with the same one may use each other's results
   uint32_t scope_ms = 0;          // how long the caller has that scope
@@ -38,7 +34,7 @@ absl::string_view AdviceFor(absl::string_view reason);
 
 // Any thread may call it, once.
 using Respond = std::function<void(Reply)>;
-using Handler = std::function<void(Protocol, const std::string& request, Respond)>;
+using Handler = std::function<void(const std::string& request, Respond)>;
 
 }  // namespace ringleader::agent
 

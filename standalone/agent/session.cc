@@ -26,7 +26,7 @@ void Session::TakeRequests() {
       loop.Post(
           [owner = std::move(session), id, sent = std::move(reply)] { owner->Send(id, sent); });
     };
-    (*handler_)(protocol_, input_.substr(kRequestHeadBytes, bytes), std::move(respond));
+    (*handler_)(input_.substr(kRequestHeadBytes, bytes), std::move(respond));
     input_.erase(0, kRequestHeadBytes + bytes);
   }
   if (open_requests_ >= kOpenRequestsMax || std::exchange(is_reading_, true)) return;
@@ -45,12 +45,10 @@ void Session::Send(uint32_t id, const Reply& reply) {
   PutFixed32(static_cast<uint32_t>(reply.ticket.size()), frame);
   PutFixed32(static_cast<uint32_t>(reply.body.size()), frame);
   std::string note;
-  if (protocol_ == Protocol::kSecond) {
-    if (!reply.reason.empty()) note = absl::StrCat(reply.reason, "\n", AdviceFor(reply.reason));
-    PutFixed32(static_cast<uint32_t>(note.size()), frame);
-    PutFixed32(reply.scope_ms, frame);
-    PutFixed64(reply.scope, frame);
-  }
+  if (!reply.reason.empty()) note = absl::StrCat(reply.reason, "\n", AdviceFor(reply.reason));
+  PutFixed32(static_cast<uint32_t>(note.size()), frame);
+  PutFixed32(reply.scope_ms, frame);
+  PutFixed64(reply.scope, frame);
   absl::StrAppend(&frame, reply.ticket, note, reply.body);
   if (output_.size() == 1) WriteNext();
 }

@@ -17,12 +17,9 @@ namespace ringleader::agent {
 
 class Session : public std::enable_shared_from_this<Session> {
  public:
-  Session(std::shared_ptr<redis::Stream> stream, Executor& loop, Protocol protocol,
+  Session(std::shared_ptr<redis::Stream> stream, Executor& loop,
           std::shared_ptr<const Handler> handler)
-      : stream_(std::move(stream)),
-        loop_(loop),
-        protocol_(protocol),
-        handler_(std::move(handler)) {}
+      : stream_(std::move(stream)), loop_(loop), handler_(std::move(handler)) {}
 
   // Serves the connection. The session keeps itself alive until the connection ends.
   void TakeRequests();
@@ -33,7 +30,6 @@ class Session : public std::enable_shared_from_this<Session> {
 
   const std::shared_ptr<redis::Stream> stream_;
   Executor& loop_;
-  const Protocol protocol_;
   const std::shared_ptr<const Handler> handler_;
   std::string input_;
   std::deque<std::string> output_;  // the first frame is being written

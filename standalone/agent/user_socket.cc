@@ -42,12 +42,11 @@ bool Greet(int connection, const board::Writer& board) {
 
 }  // namespace
 
-absl::Status UserSocket::Bind(Protocol protocol, const std::string& name) {
+absl::Status UserSocket::Bind(const std::string& name) {
   if (name.empty() || name.size() > kNameBytesMax)
     return absl::InvalidArgumentError(
         absl::StrCat("--name must have 1 to ", kNameBytesMax, " bytes"));
-  const std::string path =
-      absl::StrCat("ringleader-agent-", static_cast<int>(protocol), "/", geteuid(), "/", name);
+  const std::string path = absl::StrCat("ringleader-agent-2/", geteuid(), "/", name);
   sockaddr_un address{.sun_family = AF_UNIX};
   path.copy(address.sun_path + 1, sizeof(address.sun_path) - 1);
   const auto bytes = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + path.size());

@@ -19,7 +19,7 @@ class UserSocket {
   ~UserSocket() { Close(); }
 
   // Takes the name, but refuses connections until Listen. FAILED_PRECONDITION: the name is in use.
-  absl::Status Bind(Protocol protocol, const std::string& name);
+  absl::Status Bind(const std::string& name);
   absl::Status Listen();
   // Accepts a connection and sends it the board. Returns its descriptor, or -1.
   int Accept(const board::Writer& board);

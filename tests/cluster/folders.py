@@ -15,7 +15,7 @@ FOLDERS = ("dynamodb", "gateways", "integrity", "jobs", "operations", "redis", "
 FIRST = {
     "dynamodb": "items tables http clients transactions streams partiql faults transfers scaling copy model",
     "redis": "differential behaviour libraries failover access scripts collections messages blocking tools eviction "
-             "queue_failover new_formats leader contention housekeeping connection migration backlog",
+             "queue_failover leader contention housekeeping connection migration backlog",
 }
 
 

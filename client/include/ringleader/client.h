@@ -312,7 +312,7 @@ struct IndexDefinition {
   ProjectionType projection = ProjectionType::kAll;
   std::vector<std::string> non_key_attributes = {};  // with ProjectionType::kInclude
   // Makes a global index a vector index, which only Search reads. It has no sort key, and at most
-  // one partition key attribute. It needs cluster version 8.
+  // one partition key attribute.
   std::optional<VectorDefinition> vector = std::nullopt;
   friend bool operator==(const IndexDefinition&, const IndexDefinition&) = default;
 };
@@ -334,24 +334,23 @@ struct IndexDescription {
   SizeEstimate size = {};
 };
 
-// Anything but the defaults needs cluster version 4.
 struct TableOptions {
   std::vector<IndexDefinition> indexes = {};  // at most 5 local and 20 global ones
   // An item is deleted once this attribute is a time in the past, as a number of seconds since
   // 1970. Empty: items do not expire.
   std::string expiry_attribute = {};
-  bool deletion_protection = false;       // DeleteTable fails with kValidation
-  StreamView stream = StreamView::kNone;  // needs cluster version 5
+  bool deletion_protection = false;  // DeleteTable fails with kValidation
+  StreamView stream = StreamView::kNone;
 };
 
-// Changes of a table, applied all together or not at all. They need cluster version 4.
+// Changes of a table, applied all together or not at all.
 struct TableUpdate {
   std::vector<IndexDefinition> create_indexes = {};            // global only
   std::vector<std::string> delete_indexes = {};                // global only
   std::optional<std::string> expiry_attribute = std::nullopt;  // empty: turns expiry off
   std::optional<bool> deletion_protection = std::nullopt;
   // kNone disables the stream. Any other view starts a new one, and needs the old one to be
-  // disabled. It needs cluster version 5.
+  // disabled.
   std::optional<StreamView> stream = std::nullopt;
 };
 
@@ -437,20 +436,17 @@ class Client {
   absl::StatusOr<QueryPage> Query(absl::string_view table, const QueryOptions& options);
   absl::StatusOr<QueryPage> Scan(absl::string_view table, const QueryOptions& options = {});
 
-  // Transactions and streams need cluster version 5. A subclass that does not override these
-  // methods fails them with kInternal.
-  //
   // Applies all of 1 to 100 actions on distinct items, or none. Errors: kTransactionCanceled, see
   // CancellationReasons; kTokenMismatch.
   virtual void TransactWriteAsync(const std::vector<TransactionAction>& actions,
                                   const TransactionOptions& options,
-                                  Callback<TransactionResult> done);
+                                  Callback<TransactionResult> done) = 0;
   // Reads 1 to 100 distinct items as of one moment, never from the cache. The results are in the
   // order of `reads`. A `timeout` of 0 is the client's. kTransactionCanceled: the items kept
   // changing.
   virtual void TransactGetAsync(const std::vector<TransactionRead>& reads,
                                 std::chrono::milliseconds timeout,
-                                Callback<std::vector<ReadResult>> done);
+                                Callback<std::vector<ReadResult>> done) = 0;
   absl::StatusOr<TransactionResult> TransactWrite(const std::vector<TransactionAction>& actions,
                                                   const TransactionOptions& options = {});
   absl::StatusOr<std::vector<ReadResult>> TransactGet(const std::vector<TransactionRead>& reads,
@@ -458,12 +454,11 @@ class Client {
   // Opens the newest stream of a table, or the one that `options.position` belongs to. Errors:
   // kNotFound, the table has no stream; kTrimmed, the position's stream is no longer retained.
   virtual absl::StatusOr<std::unique_ptr<StreamReader>> OpenStream(
-      absl::string_view table, const StreamOptions& options = {});
+      absl::string_view table, const StreamOptions& options = {}) = 0;
 
-  // Returns the items whose vectors are nearest to the given one, best first. A subclass that does
-  // not override SearchAsync fails it with kInternal.
+  // Returns the items whose vectors are nearest to the given one, best first.
   virtual void SearchAsync(absl::string_view table, const SearchOptions& options,
-                           Callback<std::vector<SearchMatch>> done);
+                           Callback<std::vector<SearchMatch>> done) = 0;
   absl::StatusOr<std::vector<SearchMatch>> Search(absl::string_view table,
                                                   const SearchOptions& options);
 
@@ -478,15 +473,14 @@ class Client {
   virtual absl::StatusOr<TableDescription> CreateTable(absl::string_view name,
                                                        const KeySchema& key) = 0;
   // Creates a table with indexes, expiry or deletion protection, and waits like CreateTable.
-  // A subclass that does not override this method or UpdateTable fails them with kInternal.
   virtual absl::StatusOr<TableDescription> CreateTableWithOptions(absl::string_view name,
                                                                   const KeySchema& key,
-                                                                  const TableOptions& options);
+                                                                  const TableOptions& options) = 0;
   // Waits until every partition has applied the update. It does not wait for the backfill of a new
   // index, which DescribeTable shows. Errors: kNotFound, an index to delete does not exist;
   // kDeadline, the update is recorded and will complete later.
   virtual absl::StatusOr<TableDescription> UpdateTable(absl::string_view name,
-                                                       const TableUpdate& update);
+                                                       const TableUpdate& update) = 0;
   virtual absl::StatusOr<TableDescription> DescribeTable(absl::string_view name) = 0;
   // Waits until no read shows its items, but eventual ones for a moment, and its name may be used
   // again. kDeadline: it will be deleted, and is not yet.

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/json_writer.h"
 #include "dynamodb/request/arn.h"
@@ -85,7 +84,6 @@ absl::Status PlanInsights(const Field& request, const meta::Table& table,
 }  // namespace
 
 absl::Status UpdateContributorInsights(const CallPtr& call) {
-  RETURN_IF_ERROR(call->backend.Require(feature::kInspections, "Contributor Insights"));
   ChangeTable(call, TableNameOf(call->request["TableName"].text),
               std::bind_front(PlanInsights, std::cref(call->request)),
               [call](const absl::StatusOr<meta::TableResponse>& response) {

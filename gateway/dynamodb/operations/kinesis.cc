@@ -6,7 +6,6 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/crypto/digest.h"
-#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/json_writer.h"
 #include "dynamodb/request/arn.h"
@@ -60,8 +59,6 @@ absl::Status FindDestination(const CallPtr& call,
       TableNameOf(call->request["TableName"].text),
       [call, then](const absl::StatusOr<meta::TableResponse>& described) {
         if (!described.ok()) return call->reply(described.status());
-        if (!HasFeature(call->backend.ClusterVersion(), feature::kKinesis))
-          return then({described->table()});
         const auto take = [call, then, table = described->table()](
                               const absl::StatusOr<meta::TriggerResponse>& found) {
           if (!found.ok() && TypeOf(found.status()) != ErrorType::kResourceNotFound)
@@ -135,8 +132,6 @@ absl::Status DescribeKinesisStreamingDestination(const CallPtr& call) {
 }
 
 absl::Status EnableKinesisStreamingDestination(const CallPtr& call) {
-  if (!HasFeature(call->backend.ClusterVersion(), feature::kKinesis))
-    return ValidationError("Kinesis destinations need cluster version 8");
   return FindDestination(call, [call](const KinesisDestination& found) {
     const std::string& table = found.table.name();
     if (found.is_enabled()) {

@@ -10,7 +10,6 @@
 #include "absl/strings/str_cat.h"
 #include "access/resource_policy.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/json_writer.h"
 #include "dynamodb/request/arn.h"
@@ -35,7 +34,6 @@ std::optional<v1::ResourcePolicy> PolicyOf(const NamedResource& holder,
 
 absl::StatusOr<v1::ResourcePolicy> NewPolicy(const Call& call, const policy::Resource& resource,
                                              const std::string& text, bool may_lock_out) {
-  RETURN_IF_ERROR(call.backend.Require(feature::kResourcePolicies, "Resource policies"));
   const CallAccess* checks = call.backend.access();
   const auto ids =
       access::CheckResourcePolicy(text, resource, checks == nullptr ? nullptr : checks->caller(),

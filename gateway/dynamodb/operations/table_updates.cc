@@ -69,7 +69,6 @@ absl::Status UpdateTable(const CallPtr& call) {
   if (call->request["ReplicaUpdates"] || call->request["MultiRegionConsistency"])
     return UpdateReplicas(call);
   RETURN_IF_ERROR(CheckUpdateTable(call->request));
-  if (call->request["StreamSpecification"]) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   return IfEncryptionIsAvailable(call, call->request["SSESpecification"], [call] {
     OnlyEndsProtection(call->request) ? EndProtection(call) : ChangeAsRequested(call);
     return absl::OkStatus();

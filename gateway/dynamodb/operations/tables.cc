@@ -76,7 +76,6 @@ absl::Status CheckDeletable(const absl::StatusOr<meta::TableResponse>& response)
 
 absl::Status CreateTable(const CallPtr& call) {
   ASSIGN_OR_RETURN(meta::CreateTableRequest create, PlanCreateTable(call->request));
-  if (create.schema().has_stream()) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   RETURN_IF_ERROR(AddResourcePolicy(*call, create));
   call->sdk.NameTable(create);
   return IfEncryptionIsAvailable(call, call->request["SSESpecification"], [call, create] {

@@ -6,7 +6,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/json_writer.h"
 #include "dynamodb/request/arn.h"
@@ -53,9 +52,6 @@ absl::Status ChangeTags(const CallPtr& call,
   return FindTagged(call, [call, change](const NamedResource& named) {
     const auto plan = [call, change, named](const meta::Table& table,
                                             meta::UpdateTableRequest& update) -> absl::Status {
-      // An older build would ignore these tags in a policy.
-      if (named.stream_id != 0)
-        RETURN_IF_ERROR(call->backend.Require(feature::kStreamTags, "Stream tags"));
       ASSIGN_OR_RETURN(v1::TableSettings settings, SettingsFor(named, table));
       RETURN_IF_ERROR(change(MutableTagsOf(named, settings)));
       update.set_settings(settings.SerializeAsString());

@@ -6,7 +6,6 @@
 #include "absl/strings/match.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
-#include "common/process/features.h"
 #include "dynamodb/request/arn.h"
 #include "dynamodb/request/expressions.h"
 #include "dynamodb/tables/table_definition.h"
@@ -175,12 +174,6 @@ absl::Status TransferError(const absl::Status& status, ErrorType missing) {
 
 absl::Status StartTransfer(const CallPtr& call, meta::BackupRequest request) {
   meta::Transfer& transfer = *request.mutable_transfer();
-  // An older metadata leader would ignore them.
-  const bool is_new = (transfer.format() == "ION" && !transfer.imports()) ||
-                      !transfer.bucket_owner().empty() || !transfer.encryption().empty() ||
-                      !transfer.kms_key().empty();
-  if (is_new && !HasFeature(call->backend.ClusterVersion(), feature::kTransferOptions))
-    return ValidationError("Ion exports, S3BucketOwner and S3SseAlgorithm need cluster version 8");
   // With a token, the call to the metadata leader can be repeated.
   const Field& token = call->request["ClientToken"];
   transfer.set_client_token(token ? token.text : std::to_string(SystemEntropy()));
@@ -269,15 +262,6 @@ absl::Status ExportTableToPointInTime(const CallPtr& call) {
     ASSIGN_OR_RETURN(const RequestExpressions expressions, ReadExpressions(filter));
     if (expressions.wire.has_value())
       transfer.set_expressions(expressions.wire->SerializeAsString());
-  }
-  // An older metadata leader would ignore both, and export everything.
-  if ((transfer.from_us() != 0 || !transfer.expressions().empty()) &&
-      !HasFeature(call->backend.ClusterVersion(), feature::kIncrementalExports)) {
-    return ValidationError("Incremental and filtered exports need cluster version 7");
-  }
-  if (transfer.from_us() != 0 && !transfer.expressions().empty() &&
-      !HasFeature(call->backend.ClusterVersion(), feature::kFilteredIncrements)) {
-    return ValidationError("An incremental export with a filter needs cluster version 9");
   }
   return StartTransfer(call, std::move(request));
 }

@@ -1,9 +1,6 @@
 // Census counts the keys and bytes of all databases for INFO. Clients send INFO whenever they
 // connect, so it counts only on demand, shares each count, and keeps nobody waiting for long.
 //
-// It takes the partitions' counters. Where those are incomplete, it scans the database, and then
-// rests twenty times as long as that took.
-//
 // Threads: any thread may call Ask. Everything else, and the answers, run on the engine's executor.
 #ifndef RINGLEADER_GATEWAY_REDIS_BACKGROUND_CENSUS_H_
 #define RINGLEADER_GATEWAY_REDIS_BACKGROUND_CENSUS_H_
@@ -23,7 +20,7 @@ class Census {
     uint64_t keys = 0;
     uint64_t expiring = 0;
     double time_to_live_ms = 0;  // the sum over the expiring keys
-    std::optional<uint64_t> bytes = 0;
+    uint64_t bytes = 0;
   };
   // Nothing: there is no recent count.
   using Counts = std::optional<std::array<KeyCount, kDatabases>>;
@@ -35,7 +32,6 @@ class Census {
 
  private:
   void CountFrom(int database);
-  void CountKeys(int database);
   void EndCount(bool is_complete);
   void AnswerAll();
 
@@ -44,11 +40,8 @@ class Census {
   std::array<KeyCount, kDatabases> partial_;
   std::vector<std::function<void(const Counts&)>> waiting_;  // at most one for each connection
   bool is_counting_ = false;
-  bool has_scanned_ = false;  // in the count under way
-  TimerId timer_ = 0;         // 0: no count is expected to end soon
-  Instant began_;
+  TimerId timer_ = 0;  // 0: no count is expected to end soon
   Instant ended_;
-  Duration rest_{0};  // after the last count
 };
 
 }  // namespace ringleader::redis

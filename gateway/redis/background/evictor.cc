@@ -47,7 +47,7 @@ void Evictor::Wake() {
 uint64_t Evictor::ExcessOf(const Usage& usage) const {
   const EvictionPolicy policy = state().policy_in_effect();
   const uint64_t limit = state().limit();
-  if (policy == EvictionPolicy::kNone || limit == 0 || state().is_estimated) return 0;
+  if (policy == EvictionPolicy::kNone || limit == 0) return 0;
   if (!EvictsAllKeys(policy) && usage.volatile_keys == 0) return 0;
   if (EvictsByUse(policy) && !uses_.is_current()) return 0;
   return usage.bytes - std::min(usage.bytes, limit);

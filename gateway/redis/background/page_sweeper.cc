@@ -5,8 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "common/process/features.h"
-
 namespace ringleader::redis {
 namespace {
 
@@ -42,7 +40,7 @@ void PageSweeper::ReadBatch() {
     queue_ = 0;
     after_.clear();
   }
-  if (database_ > kMessageDatabase || !engine_.store.Has(feature::kRedisTrees)) {
+  if (database_ > kMessageDatabase) {
     database_ = 0;
     return ContinueAfter(kSweepPassPause);
   }
@@ -78,8 +76,7 @@ void PageSweeper::SelectSuspects(std::vector<Record> owners) {
     pause_ = kLiveSpacePause * static_cast<int64_t>(read.ok() ? used - paid : batch_.size());
     HandleBatch();
   };
-  engine_.store.Load(keys, {}, select,
-                     {.is_validated_later = engine_.store.Has(feature::kRedisReservations)});
+  engine_.store.Load(keys, {}, select, {.is_validated_later = true});
 }
 
 void PageSweeper::HandleBatch() {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "gateway/redis/execution/own_jobs.h"
 #include "redis/commands/notifications.h"
 #include "redis/protocol/numbers.h"
@@ -60,9 +59,8 @@ void ApplySettings(Engine& engine, Scheduler& scheduler, int number, const Setti
   Arguments fields;
   if (changes.events.has_value()) fields = {"events", LettersOf(*changes.events)};
   std::optional<uint64_t> table_limit = changes.bytes_max;
-  // A limit never changes the policy that CONFIG GET has shown. Before version 7 it must, because
-  // no policy can be stored.
-  const bool keeps_default = !engine.store.Has(feature::kRedisSettings) || database.bytes_max != 0;
+  // A limit never changes the policy that CONFIG GET has shown.
+  const bool keeps_default = database.bytes_max != 0;
   const EvictionPolicy policy =
       changes.policy.value_or(keeps_default ? database.policy.load() : database.policy_in_effect());
   if (policy != EvictionPolicy::kDefault &&
@@ -137,16 +135,6 @@ void RefreshSettings(Engine& engine, int database, Done done) {
 
 void ChangeSettings(Engine& engine, Scheduler& scheduler, int database, SettingChanges changes,
                     Done done) {
-  if (changes.policy > EvictionPolicy::kAllKeysLru) {
-    const absl::Status usable =
-        engine.store.Require("The LFU, random and TTL policies", feature::kRedisEviction);
-    if (!usable.ok()) return done(usable);
-  }
-  if (changes.policy.has_value() || changes.events.has_value()) {
-    const absl::Status usable =
-        engine.store.Require("Eviction policies and notifications", feature::kRedisSettings);
-    if (!usable.ok()) return done(usable);
-  }
   RefreshSettings(engine, database,
                   [&engine, &scheduler, database, changes,
                    then = std::move(done)](const absl::Status& status) mutable {

@@ -2,15 +2,12 @@
 
 #include <utility>
 
-#include "common/process/features.h"
-
 namespace ringleader::redis {
 namespace {
 
 constexpr Duration kMeterTick = std::chrono::milliseconds(20);
 constexpr Duration kUnlimitedMeterTick = std::chrono::milliseconds(200);
 constexpr Duration kFailedCountPause = std::chrono::milliseconds(500);
-constexpr Duration kLimitEstimatePeriod = std::chrono::seconds(1);
 constexpr Duration kMetricEstimatePeriod = std::chrono::seconds(10);
 
 }  // namespace
@@ -19,16 +16,9 @@ void CountDatabase(Engine& engine, int database, Callback<Usage> done) {
   DatabaseState& state = engine.store.shared().databases[database];
   auto take = [&engine, &state, ticket = state.room.BeginCount(),
                then = std::move(done)](absl::StatusOr<Usage> usage) mutable {
-    if (!usage.ok()) return then(std::move(usage));
-    const bool nodes_evict =
-        state.policy == EvictionPolicy::kDefault && !engine.store.Has(feature::kRedisEviction);
-    state.is_estimated = nodes_evict || !usage->is_complete;
-    usage->is_complete
-        ? state.room.EndCount(ticket, *usage, nodes_evict ? 0 : state.limit(), engine.clock.Now())
-        : state.room.Open();
+    if (usage.ok()) state.room.EndCount(ticket, *usage, state.limit(), engine.clock.Now());
     then(std::move(usage));
   };
-  if (!engine.store.Has(feature::kRedisKeyCounts)) return take(Usage{.is_complete = false});
   engine.store.CountKeys(database, std::move(take));
 }
 
@@ -41,11 +31,10 @@ void SizeMeter::Tick() {
     if (state.evicts_by_use()) shared.recency.Advance(engine_.store.RoughlyNow());
     if (state.limit() == 0) {
       state.room.Open();
-      EstimateIfDue(database, kMetricEstimatePeriod);
+      EstimateIfDue(database);
       continue;
     }
     has_limit = true;
-    if (state.is_estimated) EstimateIfDue(database, kLimitEstimatePeriod);
     if (state.room.WantsCount(engine_.clock.Now())) Count(database);
   }
   engine_.executor.PostAfter(has_limit ? kMeterTick : kUnlimitedMeterTick, [this] { Tick(); });
@@ -57,7 +46,7 @@ void SizeMeter::Count(int database) {
   CountDatabase(
       engine_, database, [this, database, &is_counting](const absl::StatusOr<Usage>& usage) {
         const DatabaseState& state = engine_.store.shared().databases[database];
-        if (!usage.ok() || state.is_estimated) {
+        if (!usage.ok()) {
           engine_.executor.PostAfter(kFailedCountPause, [&is_counting] { is_counting = false; });
           return;
         }
@@ -67,10 +56,11 @@ void SizeMeter::Count(int database) {
       });
 }
 
-void SizeMeter::EstimateIfDue(int database, Duration period) {
+void SizeMeter::EstimateIfDue(int database) {
   Polling& polling = polling_[database];
   const Instant now = engine_.clock.Now();
-  if (polling.is_estimating || WaiterElapsed(polling.estimated, now) < period) return;
+  if (polling.is_estimating || WaiterElapsed(polling.estimated, now) < kMetricEstimatePeriod)
+    return;
   polling.is_estimating = true;
   polling.estimated = now;
   engine_.databases.Measure(database, [&polling](const absl::StatusOr<Databases::Size>&) {

@@ -12,7 +12,7 @@
 
 namespace ringleader::redis {
 
-// Counts a database and updates its Room. The result is incomplete below cluster version 7.
+// Counts a database and updates its Room.
 void CountDatabase(Engine& engine, int database, Callback<Usage> done);
 
 class SizeMeter {
@@ -33,7 +33,7 @@ class SizeMeter {
 
   void Tick();
   void Count(int database);
-  void EstimateIfDue(int database, Duration period);
+  void EstimateIfDue(int database);
 
   Engine& engine_;
   const std::function<void(int)> exceeded_;

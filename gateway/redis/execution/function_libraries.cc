@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "redis/commands/call.h"
 
 namespace ringleader::redis {
@@ -49,10 +48,6 @@ void ReadLibraries(Store& store, const std::string& principal, Callback<Librarie
 void ChangeLibraries(Store& store, const std::string& principal,
                      const std::function<absl::Status(Libraries&)>& change, Done done,
                      int attempt) {
-  if (const absl::Status usable = store.Require("Functions", feature::kRedisFunctions);
-      !usable.ok()) {
-    return done(usable);
-  }
   Done repeat = [&store, principal, change, attempt,
                  then = std::move(done)](const absl::Status& status) mutable {
     if (!IsConflict(status) || attempt == kLibraryChangeAttemptsMax) return then(status);

@@ -16,7 +16,7 @@
 namespace ringleader::redis {
 
 void ReadLibraries(Store& store, const std::string& principal, Callback<Libraries> done);
-// Applies `change` to the current libraries, repeatedly after conflicts. Needs cluster version 8.
+// Applies `change` to the current libraries, repeatedly after conflicts.
 void ChangeLibraries(Store& store, const std::string& principal,
                      const std::function<absl::Status(Libraries&)>& change, Done done,
                      int attempt = 0);

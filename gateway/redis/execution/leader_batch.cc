@@ -101,7 +101,7 @@ void TakeOutcome(Engine& engine, const std::vector<JobPtr>& jobs, const Keyspace
 }  // namespace
 
 void RunAtLeader(Engine& engine, const std::vector<JobPtr>& jobs, Callback<bool> done) {
-  if (!SuitLeader(jobs) || !engine.store.Has(feature::kRedisBatches)) return done(false);
+  if (!SuitLeader(jobs)) return done(false);
   const auto pop = std::ranges::find_if(jobs, PopsFromSeveral);
   const uint32_t pop_shape =
       pop == jobs.end() ? 0 : HashOf({(*pop)->database, (*pop)->requests[0].arguments[1]});

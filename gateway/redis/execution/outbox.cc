@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "redis/commands/messages.h"
 
 namespace ringleader::redis {
@@ -74,7 +73,6 @@ Done Outbox::AfterCommit(const std::vector<Record>& records, const Keyspace::Slo
                              return each.second.is_changed || each.second.version.has_value();
                            });
   if (!is_one_item) done = AfterArrival(store_, records, std::move(done));
-  if (!store_.Has(feature::kRedisBell)) return done;
   std::set<std::string> gateways;
   for (const Record& record : records) gateways.insert(record.queue.substr(InboxQueue("").size()));
   gateways.erase(store_.shared().HubName());  // it learns of the commit directly

@@ -5,7 +5,6 @@
 
 #include "client/protocol/timing.h"
 #include "common/async/backoff.h"
-#include "common/process/features.h"
 #include "gateway/redis/execution/field_purge.h"
 #include "gateway/redis/execution/job_router.h"
 #include "gateway/redis/execution/leader_batch.h"
@@ -106,7 +105,6 @@ AttemptOptions Transaction::NextOptions() {
   AttemptOptions options{.keeps_registry = jobs_.front()->database == kMessageDatabase,
                          .valueless = ValuelessKeysOf(jobs_),
                          .keeps_digests = jobs_.front()->reports_keys};
-  if (!engine_.store.Has(feature::kRedisReservations)) return options;
   if (!reservation_.has_value() && (conflicts_ > 0 || engine_.contended.Skips(Affinity()))) {
     const Duration age = WaiterElapsed(began_, engine_.clock.Now());
     priority_ = {engine_.store.RoughlyNow() - age / std::chrono::milliseconds(1),

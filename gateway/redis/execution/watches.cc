@@ -3,7 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include "common/process/features.h"
 #include "gateway/redis/execution/field_purge.h"
 #include "gateway/redis/execution/working_set.h"
 
@@ -40,8 +39,8 @@ std::vector<Key> HashesWithExpiredFields(const Keyspace& keyspace) {
 // Purges only once, because further fields may expire all the time.
 void AttemptWatches(Engine& engine, std::vector<Key> keys, Callback<Watches> done, int attempt,
                     bool has_purged) {
-  const auto read = std::make_shared<WorkingSet>(
-      engine, AttemptOptions{.is_validated_later = engine.store.Has(feature::kRedisReservations)});
+  const auto read =
+      std::make_shared<WorkingSet>(engine, AttemptOptions{.is_validated_later = true});
   const auto finish = std::make_shared<Callback<Watches>>(std::move(done));
   const auto retry = [&engine, keys, finish, attempt, has_purged](const absl::Status& status) {
     const bool may_pass = absl::IsAborted(status) || absl::IsResourceExhausted(status);

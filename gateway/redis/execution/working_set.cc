@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "gateway/redis/execution/transaction.h"
 #include "gateway/workers/buffer_limits.h"
 #include "redis/commands/messages.h"
@@ -62,12 +61,6 @@ void WorkingSet::ResetKeyspace(int64_t now_ms) {
   SharedState& shared = engine_.store.shared();
   keyspace_ = Keyspace(now_ms, engine_.store.LatestNow(), &shared.pages);
   keyspace_.events() = shared.events;
-  keyspace_.pages_bitmaps() = engine_.store.Has(feature::kRedisBitmaps);
-  keyspace_.allows_gaps() = engine_.store.Has(feature::kRedisSparseStrings);
-}
-
-size_t WorkingSet::KeysMax() const {
-  return engine_.store.Has(feature::kRedisStaging) ? kWorkingSetKeysMax : kTransactionKeysMax;
 }
 
 void WorkingSet::Expect(Key key) {
@@ -94,7 +87,8 @@ void WorkingSet::Load(std::vector<Key> keys, bool sets_time, Done done) {
   std::erase_if(keys, [this](const Key& key) { return keyspace_.Has(key); });
   std::sort(keys.begin(), keys.end());
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-  if (keyspace_.slots().size() + keys.size() > KeysMax()) return done(TooManyKeys(KeysMax()));
+  if (keyspace_.slots().size() + keys.size() > kWorkingSetKeysMax)
+    return done(TooManyKeys(kWorkingSetKeysMax));
   std::vector<Key> unread;
   for (const Key& key : keys) {
     needed_keys_.push_back(key);
@@ -306,7 +300,7 @@ bool WorkingSet::HoldWatches(const Watches& watches) {
 }
 
 absl::Status WorkingSet::CheckSize(size_t more_bytes) {
-  if (keyspace_.slots().size() > KeysMax()) return TooManyKeys(KeysMax());
+  if (keyspace_.slots().size() > kWorkingSetKeysMax) return TooManyKeys(kWorkingSetKeysMax);
   const size_t bytes = keyspace_.charged_bytes() + more_bytes;
   if (bytes > WorkingSetBytesMax()) {
     return absl::OutOfRangeError(
@@ -330,7 +324,7 @@ absl::Status WorkingSet::RebuildScattered() {
       continue;
     size_t bytes = 0;
     for (const Tree& tree : slot.value->trees()) bytes += tree.ChangedBytes();
-    if (bytes <= kChangedInPlaceBytesMax || !engine_.store.Has(feature::kRedisStaging)) continue;
+    if (bytes <= kChangedInPlaceBytesMax) continue;
     if (slot.value->bytes() > WorkingSetBytesMax() / 2)
       continue;  // the nodes decide whether it fits
     RETURN_IF_ERROR(CheckSize(slot.value->bytes()));

@@ -14,7 +14,7 @@
 
 namespace ringleader::redis {
 
-// Says how one attempt reads and commits. All but the first three fields need cluster version 8.
+// Says how one attempt reads and commits.
 struct AttemptOptions {
   // Only the gateway's own jobs keep the registry of subscriptions. The others read it without
   // validation, so that publishers do not conflict.
@@ -91,7 +91,6 @@ class WorkingSet {
   void ExplainMissingPage(const PageKey& page, Done done);
   absl::Status RebuildScattered();
   void ChangeListingKeys();
-  size_t KeysMax() const;
 
   Engine& engine_;
   const AttemptOptions options_;

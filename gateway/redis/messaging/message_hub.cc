@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "gateway/redis/execution/own_jobs.h"
 #include "redis/commands/messages.h"
 #include "redis/protocol/glob.h"
@@ -15,11 +14,8 @@ namespace {
 constexpr Duration kRenewalPeriod = std::chrono::seconds(5);
 constexpr Duration kUnrenewedMax = std::chrono::seconds(20);
 constexpr int64_t kDirectoryStayMs = 30'000;
-// The pause between two reads of an empty inbox grows from the first to the second of these.
-constexpr Duration kInboxPollMin = std::chrono::milliseconds(1);
-constexpr Duration kInboxPollMax = std::chrono::milliseconds(25);
-// With a bell, polls only make up for the signals of publishers that have died.
-constexpr Duration kInboxPollWithBell = std::chrono::seconds(1);
+// Polls only make up for the signals of publishers that have died.
+constexpr Duration kInboxPollPeriod = std::chrono::seconds(1);
 constexpr Duration kFailedCyclePause = std::chrono::milliseconds(20);
 constexpr uint32_t kInboxReadRecords = 1000;
 constexpr size_t kOriginOffset = 16;  // in a record's name, after the time and the counter
@@ -50,7 +46,6 @@ bool MessageHub::HasLapsed() const {
 }
 
 void MessageHub::ListenToBell() {
-  has_bell_ = true;
   watcher_.Add(BellKey(name_), KeyWatcher::kOwnId,
                [this, seen = uint64_t{0}](const absl::StatusOr<Slot>& bell) mutable {
                  if (bell.ok() ? std::exchange(seen, bell->item_version) != bell->item_version
@@ -71,12 +66,11 @@ void MessageHub::BeginCycle() {
     engine_.store.shared().hub_number = engine_.random.Next();
     name_ = engine_.store.shared().HubName();
     renewed_ = engine_.clock.Now();
+    ListenToBell();
   }
   for (SubscriptionChange& change : std::exchange(waiting_, {}))
     current_.push_back(std::move(change));
-  if (!has_bell_ && engine_.store.Has(feature::kRedisBell)) ListenToBell();
-  pause_ = has_bell_ ? kInboxPollWithBell
-                     : std::clamp(pause_ + pause_ / 4, kInboxPollMin, kInboxPollMax);
+  pause_ = kInboxPollPeriod;
   cycle_began_ms_ = engine_.store.LatestNow();
   // Without subscribers, the inbox is read only before the next subscription.
   has_drained_ = !is_registered_ || (subscribers_.empty() && current_.empty());
@@ -248,7 +242,7 @@ void MessageHub::DropAll() {
   for (const SubscriberPtr& subscriber : std::exchange(unconfirmed_, {}))
     dropped[subscriber->id] = subscriber;
   for (const auto& [id, subscriber] : dropped) subscriber->drop();
-  if (std::exchange(has_bell_, false)) watcher_.Remove(BellKey(name_), KeyWatcher::kOwnId);
+  if (!name_.empty()) watcher_.Remove(BellKey(name_), KeyWatcher::kOwnId);
   name_.clear();
   is_registered_ = false;
   unwritten_.clear();

@@ -84,7 +84,6 @@ class MessageHub {
   Engine& engine_;
   Scheduler& scheduler_;
   KeyWatcher& watcher_;
-  bool has_bell_ = false;
   std::string name_;  // empty: the gateway is not in the directory
   bool is_registered_ = false;
   Instant renewed_;  // when the last successful renewal began, or else when the name was chosen

@@ -36,7 +36,7 @@ absl::StatusOr<bool> SwitchOf(const std::string& word) {
 
 void WriteGreeting(const Server& server, const ClientState& client, ReplyWriter reply) {
   reply.Map(7);
-  for (const char* const text : {"server", "redis", "version", server.redis_version(), "proto"})
+  for (const char* const text : {"server", "redis", "version", kRedisVersion, "proto"})
     reply.Bulk(text);
   reply.Integer(client.protocol);
   reply.Bulk("id");

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "common/process/features.h"
 #include "gateway/redis/server/client_commands.h"
 
 namespace ringleader::redis {
@@ -47,8 +46,7 @@ void ReadClientsAfter(Store& store, const std::string& after, std::vector<Listed
 }  // namespace
 
 void ClientDirectory::ReadOthers(Store& store, Callback<std::vector<ListedClient>> done) {
-  if (!store.Has(feature::kRedisClientList) || !store.shared().databases[kMessageDatabase].exists)
-    return done(std::vector<ListedClient>());
+  if (!store.shared().databases[kMessageDatabase].exists) return done(std::vector<ListedClient>());
   ReadClientsAfter(store, "", {}, std::move(done));
 }
 
@@ -57,7 +55,7 @@ void ClientDirectory::Start() {
     const bool is_due = counters_.name_changes != published_changes_ ||
                         (published_.has_value() &&
                          HolderElapsed(*published_, engine_.clock.Now()) >= kClientsRenewalPeriod);
-    if (!is_due || !engine_.store.Has(feature::kRedisClientList)) return Start();
+    if (!is_due) return Start();
     Publish();
   });
 }

@@ -13,7 +13,6 @@
 
 #include "common/metrics/counters.h"
 #include "common/net/socket_acceptor.h"
-#include "common/process/features.h"
 #include "gateway/redis/execution/job_router.h"
 #include "gateway/redis/server/cluster_mode.h"
 #include "gateway/redis/server/login.h"
@@ -22,6 +21,9 @@
 #include "serving/activity/activity.h"
 
 namespace ringleader::redis {
+
+// Clients choose their commands by this version.
+inline constexpr const char* kRedisVersion = "7.4.0";
 
 class Census;
 class KeyWatcher;
@@ -177,10 +179,6 @@ struct Server {
   std::function<void(ScriptPool::Visitor visit, Task done)> visit_scripts;
   int port = 0;  // 0: the gateway has no listener, as in the simulator
 
-  // Clients choose their commands by this version, and hash fields expire only from version 9.
-  const char* redis_version() const {
-    return engine.store.Has(feature::kRedisFieldExpiry) ? "7.4.0" : "7.0.0";
-  }
   // With less than 2 GiB, connections take about half of the gateway's memory at most.
   uint64_t connections_max() const {
     const uint64_t full = authenticator != nullptr ? kConnectionsMax : 3 * kConnectionsMax;

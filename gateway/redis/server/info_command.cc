@@ -71,7 +71,7 @@ std::string ServerSection(const ServerCall& call) {
   const int64_t uptime_s =
       WaiterElapsed(server.started, server.engine.clock.Now()) / std::chrono::seconds(1);
   return absl::StrCat(
-      InfoLine("redis_version", server.redis_version()), InfoLine("server_name", "ringleader"),
+      InfoLine("redis_version", kRedisVersion), InfoLine("server_name", "ringleader"),
       InfoLine("redis_mode", server.mode()), server.port == 0 ? "" : ProcessLines(server.port),
       InfoLine("arch_bits", 8 * sizeof(size_t)), InfoLine("run_id", RunIdOf(server)),
       InfoLine("server_time_usec", server.engine.clock.WallMicros()),
@@ -264,12 +264,11 @@ absl::Status RunInfo(const ServerCallPtr& call) {
   if (arguments.size() == 2 && IsWord(arguments[1], "memory")) {
     RefreshSettings(call->server.engine, call->client.database, [call](const absl::Status& status) {
       if (!status.ok()) return call->Finish(status);
-      CountDatabase(
-          call->server.engine, call->client.database, [call](const absl::StatusOr<Usage>& usage) {
-            if (!usage.ok()) return call->Finish(usage.status());
-            FinishInfo(*call, std::nullopt,
-                       usage->is_complete ? usage->bytes : SelectedDatabase(*call).bytes.load());
-          });
+      CountDatabase(call->server.engine, call->client.database,
+                    [call](const absl::StatusOr<Usage>& usage) {
+                      if (!usage.ok()) return call->Finish(usage.status());
+                      FinishInfo(*call, std::nullopt, usage->bytes);
+                    });
     });
   } else if (WantsSection(arguments, "Keyspace") || WantsSection(arguments, "Memory") ||
              WantsSection(arguments, "Stats")) {

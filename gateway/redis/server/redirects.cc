@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "gateway/redis/execution/own_jobs.h"
 #include "redis/commands/messages.h"
 
@@ -41,7 +40,6 @@ void RedirectTarget::Open() {
   std::string field = RegistryField(ChannelKind::kRedirect, RedirectChannel(client_.id, client_));
   if (subscriber_ != nullptr && field == field_) return;
   End();
-  if (!server_.engine.store.Has(feature::kRedisMessages)) return;
   const uint64_t id = server_.counters.last_subscriber_id++;
   const auto post = [&executor = server_.engine.executor, weak = weak_from_this(), id](auto act) {
     executor.Post([weak, id, action = std::move(act)] {

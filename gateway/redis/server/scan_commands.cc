@@ -18,8 +18,7 @@ void Flush(Engine& engine, int database, Done done) {
     // The scan has found no keys if another flush is just deleting the table.
     status.ok() ? engine.databases.AwaitRemoval(database, 0, std::move(then)) : then(status);
   };
-  const size_t count_max = engine.store.Has(feature::kRedisTrees) ? kFlushedKeysMax : SIZE_MAX;
-  EraseKeys(engine.store, database, "", count_max,
+  EraseKeys(engine.store, database, "", kFlushedKeysMax,
             [&engine, database, then = std::move(finish)](const absl::Status& status) mutable {
               if (!absl::IsCancelled(status)) return then(status);
               engine.databases.Replace(
@@ -102,14 +101,10 @@ absl::Status RunRandomKey(const ServerCallPtr& call) {
 absl::Status RunDatabaseSize(const ServerCallPtr& call) {
   RETURN_IF_ERROR(call->Authorize(Action::kRead));
   Store& store = call->server.engine.store;
-  if (!store.Has(feature::kRedisKeyCounts)) {
-    CountByScan(call);
-    return absl::OkStatus();
-  }
   store.CountKeys(call->client.database, [call](const absl::StatusOr<Usage>& usage) {
     if (!usage.ok()) return call->Finish(usage.status());
     if (usage->stored_keys > 0 && usage->stored_keys <= kScannedCountMax) return CountByScan(call);
-    call->reply.Count(usage->is_complete ? usage->keys : usage->stored_keys);
+    call->reply.Count(usage->keys);
     call->Finish();
   });
   return absl::OkStatus();

@@ -3,6 +3,7 @@
 // The request is a serialized BackupRequest. The reply is a BackupResponse, which has the outcome.
 #include <utility>
 
+#include "common/process/features.h"
 #include "gateway/redis/server/server_commands.h"
 #include "gateway/workers/worker.h"
 #include "jobs/snapshot/page_merger.h"

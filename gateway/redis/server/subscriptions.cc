@@ -45,7 +45,6 @@ SubscriberPtr Subscriptions::NewSubscriber() {
 }
 
 absl::Status Subscriptions::Start(const Request& request) {
-  RETURN_IF_ERROR(server_.engine.store.Require("Pub/Sub and settings", feature::kRedisMessages));
   const ChannelKind kind = KindOfCommand(request.command->name);
   const bool adds = AddsSubscriptions(*request.command);
   std::vector<std::string> fields;

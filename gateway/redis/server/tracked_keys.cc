@@ -90,8 +90,6 @@ absl::StatusOr<TrackedKeys::Options> TrackedKeys::OptionsOf(const Arguments& arg
       if (options.sender != nullptr)
         return Refusal("A client can only redirect to a single other client");
       ASSIGN_OR_RETURN(const int64_t target, IntegerOf(arguments[++at]));
-      RETURN_IF_ERROR(
-          server_.engine.store.Require("Redirected invalidations", feature::kRedisMessages));
       const bool is_known =
           sender_ != nullptr && sender_->target() == target && !sender_->is_broken();
       options.sender =

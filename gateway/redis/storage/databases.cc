@@ -118,10 +118,7 @@ absl::Status Databases::CheckRoom(int database) const {
   if (limit == 0) return absl::OkStatus();
   const EvictionPolicy policy = state.policy_in_effect();
   const bool evicts = policy != EvictionPolicy::kNone;
-  // Without running counts, eviction needs time to catch up.
-  const bool is_full = state.is_estimated
-                           ? state.bytes > limit + (evicts ? limit / 4 : 0)
-                           : !EvictsAllKeys(policy) && state.room.IsFull(limit, evicts);
+  const bool is_full = !EvictsAllKeys(policy) && state.room.IsFull(limit, evicts);
   if (!is_full) return absl::OkStatus();
   return absl::ResourceExhaustedError("OOM command not allowed when used memory > 'maxmemory'.");
 }

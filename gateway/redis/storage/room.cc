@@ -74,7 +74,6 @@ std::optional<uint64_t> Room::Admit(const Write& write, const Instant& now, bool
 }
 
 void Room::Settle(const Write& write, uint64_t estimate, uint64_t grown_bytes) {
-  // The leader of an older release reports no growth.
   const uint64_t bytes = std::max(grown_bytes, write.argument_bytes);
   MutexLock lock(mutex_);
   admitted_bytes_ = admitted_bytes_ - estimate + bytes;

@@ -29,7 +29,6 @@ struct Usage {
     uint64_t keys = 0;
   };
 
-  bool is_complete = true;  // otherwise a node of an older release has given only `stored_keys`
   uint64_t stored_keys = 0;
   uint64_t keys = 0;
   uint64_t bytes = 0;

@@ -36,7 +36,6 @@ enum class EvictionPolicy : uint8_t {
   kNone,
   kVolatileLru,
   kAllKeysLru,
-  // The following need cluster version 9.
   kVolatileLfu,
   kAllKeysLfu,
   kVolatileRandom,
@@ -60,8 +59,6 @@ struct DatabaseState {
   std::atomic<EvictionPolicy> policy{EvictionPolicy::kDefault};
   std::atomic<uint64_t> policy_bytes_max{0};  // the limit under any other policy than the default
   Room room;
-  // The limit is checked against `bytes`, because the nodes evict or are too old to count.
-  std::atomic<bool> is_estimated{false};
 
   uint64_t limit() const {
     return policy == EvictionPolicy::kDefault ? bytes_max : policy_bytes_max;

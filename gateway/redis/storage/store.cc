@@ -79,18 +79,15 @@ uint64_t DigestOfItem(const Key& key, const std::string& encoded) {
 
 Usage UsageOf(const data::v1::Page& page) {
   Usage usage{.stored_keys = page.count()};
-  uint64_t described_keys = 0;
   data::v1::RedisUsage part;
   for (const std::string& bytes : page.items()) {
     if (!part.ParseFromString(bytes)) continue;
-    described_keys += part.stored_keys();
     usage.keys += part.keys();
     usage.bytes += part.bytes();
     usage.volatile_keys += part.volatile_keys();
     usage.time_to_live_ms += part.time_to_live_ms();
     usage.expired[part.partition()] = {part.expired_since_us(), part.expired_keys()};
   }
-  usage.is_complete = described_keys == usage.stored_keys;
   return usage;
 }
 
@@ -121,10 +118,6 @@ absl::StatusOr<Slot> Store::SlotOf(const Key& key, const Response& response, boo
   return slot;
 }
 
-bool Store::Has(const Feature& needed) const {
-  return HasFeature(worker_.cluster_version(), needed);
-}
-
 absl::Status Store::Require(absl::string_view subjects, const Feature& needed) const {
   const uint32_t version = worker_.cluster_version();
   if (HasFeature(version, needed)) return absl::OkStatus();
@@ -136,11 +129,6 @@ absl::Status Store::Require(absl::string_view subjects, const Feature& needed) c
 
 void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest request, Answered done,
                     std::optional<flow::Callers> writers) {
-  if ((databases >> kMessageDatabase & 1) != 0) {
-    if (absl::Status usable = Require("Pub/Sub and settings", feature::kRedisMessages);
-        !usable.ok())
-      return executor_.Post([usable, then = std::move(done)]() mutable { then(usable); });
-  }
   request.set_timeout_ms(timeout_ms_);
   databases_.WhenReady(databases, [this, &worker, request = std::move(request),
                                    writers = std::move(writers),
@@ -275,13 +263,7 @@ void Store::Load(const std::vector<Key>& keys, const std::vector<Record>& record
 
 absl::StatusOr<DataRequest> Store::ActionOf(const Key& key, const Slot& slot,
                                             std::vector<Record>& records) const {
-  if (slot.is_changed && slot.value.has_value() &&
-      std::holds_alternative<StreamLog>(slot.value->data))
-    RETURN_IF_ERROR(Require("Streams", feature::kRedisTrees));
-  if (slot.is_changed && slot.value.has_value() && slot.value->expiring_hash() != nullptr)
-    RETURN_IF_ERROR(Require("Expiring hash fields", feature::kRedisFieldExpiry));
-  const WriteOptions options{Has(feature::kRedisTrees), shared_.events,
-                             Has(feature::kRedisBitmaps)};
+  const WriteOptions options{.events = shared_.events, .pages_strings = true};
   ASSIGN_OR_RETURN(DataRequest action, ActionOfSlot(key, slot, options, random_, records));
   action.set_table_name(databases_.TableName(key.database));
   // All keys of a commit are locked at one moment, so it is enough that the key is absent then.
@@ -348,7 +330,7 @@ void Store::Commit(const Keyspace::Slots& slots, std::vector<Record> records, Do
   if (const auto pages = std::ranges::count_if(records, &Record::holds_page); pages > 1)
     shared_.written_pages += pages;
   std::shared_ptr<StagedPages> staged;
-  if (!slots.empty() && Has(feature::kRedisStaging)) {
+  if (!slots.empty()) {
     DeferPageDeletes(records);
     staged = StagedPages::Take(*this, slots, records);
   }
@@ -446,7 +428,7 @@ void Store::Overwrite(Keyspace::Slots slots, Done done, int attempt) {
   };
   // A repeated attempt is older than every reservation.
   CommitOptions options;
-  if (attempt > 0 && Has(feature::kRedisReservations)) options.priority = Priority();
+  if (attempt > 0) options.priority = Priority();
   Commit(*kept, {}, std::move(repeat), options);
 }
 

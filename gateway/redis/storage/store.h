@@ -108,7 +108,6 @@ class Store {
   void WaitOutOutages() { timeout_ms_ = kOutageWaitMax / std::chrono::milliseconds(1); }
   // Returns an error that names `subjects`, unless the cluster has the feature.
   absl::Status Require(absl::string_view subjects, const Feature& needed) const;
-  bool Has(const Feature& needed) const;
   Reservation NewReservation(const Priority& priority) { return {worker_, databases_, priority}; }
 
   // Returns the nodes' time of day in milliseconds, if a node has reported it recently.
@@ -144,7 +143,7 @@ class Store {
   void Validate(const Keyspace::Slots& slots, Done done);
   // Completes the jobs of `batch`, and sends them to the leader of their keys, which are in one
   // database. Slots that have a version must still have it. An outcome without replies means that
-  // the batch was declined. Needs cluster version 7.
+  // the batch was declined.
   void SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch, flow::Callers callers,
                  Callback<data::v1::RedisOutcome> done);
   // Reads the first records of a queue. It creates no table.
@@ -157,7 +156,7 @@ class Store {
   void Scan(int database, uint64_t cursor, uint32_t count, Callback<Page> done);
   // Finds the id of the database's table, on which the order of a scan depends. 0: it has none.
   void FindTableId(int database, absl::AnyInvocable<void(uint64_t)> done);
-  // Adds up the partitions' counters. Needs cluster version 7.
+  // Adds up the partitions' counters.
   void CountKeys(int database, Callback<Usage> done);
   // Reads up to `count` of the keys that those counters include. An empty position is the start.
   void SampleKeys(int database, const std::string& position, uint32_t count, Callback<Sample> done);

@@ -16,7 +16,7 @@ int64_t TimeBounds::EarliestAt(const Instant& now) const {
   return earliest_us_ + WaiterElapsed(received_, now) / std::chrono::microseconds(1);
 }
 
-// A node of an older release reports only the earliest time.
+// A response may have only the earliest time.
 int64_t TimeBounds::Take(int64_t earliest_us, int64_t latest_us, const Instant& sent) {
   MutexLock lock(mutex_);
   const Instant now = clock_.Now();

@@ -5,7 +5,6 @@
 
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "node/storage/index_records.h"
 
 namespace ringleader {
@@ -66,10 +65,7 @@ void IndexSender::Send() {
   absl::Status read = Read(lanes_.WantedAgain());
   if (read.ok()) read = Read(lanes_.WantedNew(last, now));
   if (!read.ok()) return store.MarkDamaged(read);
-  // An older receiver would apply a delivery that has overtaken another, and then skip the other.
-  const bool overlaps =
-      pipeline_.overlaps() &&
-      HasFeature(context_.place.registry.cluster_version(), feature::kOverlappedDeliveries);
+  const bool overlaps = pipeline_.overlaps();
   for (auto& due : lanes_.TakeRequests(overlaps ? kOverlappedDeliveriesMax : 1, now)) {
     auto answered = [this, post = make_poster_(), ticket = due.first](bool is_acknowledged,
                                                                       Duration cached_for) {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "node/partition/state/stream_reads.h"
 #include "node/storage/index_records.h"
 #include "node/storage/key_numbers.h"
@@ -120,9 +119,7 @@ bool RecordTrimmer::HasEnded(uint64_t stream) const {
 
 absl::Status RecordTrimmer::TrimRetired() {
   const PartitionState& state = context_.state;
-  if (!HasFeature(context_.place.registry.cluster_version(), feature::kTrimmedRecords) ||
-      !context_.requests.TakesWrites())
-    return absl::OkStatus();
+  if (!context_.requests.TakesWrites()) return absl::OkStatus();
   if (state.stored_tables().needs_folding()) {
     pipeline_.Building().effects.FoldRetired();
     batch_ = pipeline_.Building().number;

@@ -5,7 +5,6 @@
 
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "model/codec/index_codec.h"
 #include "model/item_codec.h"
 #include "model/large_items.h"
@@ -121,10 +120,7 @@ bool TableWalker::IsOverdue(const Walk& walk) const {
 }
 
 bool TableWalker::EnforcesLimit(const model::TableSchema& table) const {
-  if (table.bytes_max == 0) return false;
-  const uint32_t version = context_.place.registry.cluster_version();
-  return !model::IsReservedTable(table.name) ||
-         (version != 0 && !HasFeature(version, feature::kRedisEviction));
+  return table.bytes_max != 0 && !model::IsReservedTable(table.name);
 }
 
 // Eviction never yields, because the table would outgrow its limit.

@@ -76,12 +76,6 @@ Registry::TableIds Registry::TablesOf(replication::GroupId group,
   return tables;
 }
 
-AppliedTables Registry::AllTablesOf(replication::GroupId group) const {
-  MutexLock lock(mutex_);
-  const auto found = open_.find(group);
-  return found == open_.end() ? AppliedTables() : found->second.tables;
-}
-
 std::shared_ptr<const TableInfo> Registry::DefinitionIn(replication::GroupId group,
                                                         uint64_t table) const {
   MutexLock lock(mutex_);

@@ -52,7 +52,6 @@ class Registry {
   };
   // Returns those of the ids in `asked` that the partition has applied.
   TableIds TablesOf(replication::GroupId group, const std::set<uint64_t>& asked) const;
-  AppliedTables AllTablesOf(replication::GroupId group) const;
   // Returns the definition that the partition has applied, or null if the table is not live there.
   std::shared_ptr<const TableInfo> DefinitionIn(replication::GroupId group, uint64_t table) const;
   // Returns the ids of the tables that are live in the partition, or nothing until it is open and

@@ -5,7 +5,6 @@
 
 #include "common/base/check.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "model/large_items.h"
 #include "redis/items/batch.h"
 
@@ -34,12 +33,8 @@ std::optional<redis::BatchEffects> RunRedisBatch(const LeaderParts& leader,
   };
   const int64_t earliest_us = context.EarliestMicros();
   const int64_t latest_us = context.LatestMicros();
-  std::optional<redis::BatchEffects> effects = redis::RunBatch(
-      transaction,
-      {earliest_us / 1000, latest_us / 1000, owns, read,
-       HasFeature(context.place.registry.cluster_version(), feature::kRedisBitmaps),
-       HasFeature(context.place.registry.cluster_version(), feature::kRedisFieldExpiry),
-       HasFeature(context.place.registry.cluster_version(), feature::kRedisSparseStrings)});
+  std::optional<redis::BatchEffects> effects =
+      redis::RunBatch(transaction, {earliest_us / 1000, latest_us / 1000, owns, read});
   if (!effects.has_value()) return std::nullopt;
   for (data::v1::Request& action : effects->actions) action.set_table_id(table.id);
   effects->response.set_time_us(earliest_us);
@@ -60,14 +55,11 @@ void ExecuteRedisBatch(const LeaderParts& leader, TransactionParticipant& partic
         waiting, ErrorResponse(data::v1::ERROR_VALIDATION,
                                "Redis commands can run only in the table of one Redis database"));
   }
-  if (HasFeature(leader.context.place.registry.cluster_version(), feature::kRedisBatches)) {
-    std::optional<redis::BatchEffects> effects =
-        RunRedisBatch(leader, table, waiting.pending.request.transact_write());
-    if (effects.has_value() &&
-        participant.ExecuteActions(waiting, effects->actions, std::move(effects->response))) {
-      return;
-    }
-  }
+  std::optional<redis::BatchEffects> effects =
+      RunRedisBatch(leader, table, waiting.pending.request.transact_write());
+  if (effects.has_value() &&
+      participant.ExecuteActions(waiting, effects->actions, std::move(effects->response)))
+    return;
   // As with a failed condition, the write session keeps a late copy from running after all.
   leader.dispatch(std::move(waiting), {.kind = Evaluation::Kind::kNothing}, 0);
 }

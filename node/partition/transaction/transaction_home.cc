@@ -8,7 +8,6 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "node/partition/transaction/redis_batch.h"
 #include "node/partition/transaction/step_sender.h"
 #include "node/storage/transaction_records.h"
@@ -56,23 +55,8 @@ data::v1::Response AttemptFailed(const data::v1::Response& cause) {
 
 }  // namespace
 
-std::optional<data::v1::Response> TransactionHome::RefuseAtThisVersion() const {
-  const uint32_t version = context_.place.registry.cluster_version();
-  if (HasFeature(version, feature::kTransactions)) return std::nullopt;
-  if (version == 0)
-    return ErrorResponse(data::v1::ERROR_UNAVAILABLE,
-                         "this node has not reached a coordinator yet");
-  return ErrorResponse(
-      data::v1::ERROR_VALIDATION,
-      absl::StrCat("Transactions need cluster version ", feature::kTransactions.version,
-                   ", and the cluster is at version ", version,
-                   ". Run `ringctl cluster version --raise`"));
-}
-
 void TransactionHome::Execute(WaitingRequest waiting) {
   data::v1::Request& request = waiting.pending.request;
-  if (auto refusal = RefuseAtThisVersion())
-    return context_.requests.AnswerWaiting(waiting, *std::move(refusal));
   std::string transaction = TransactionId(request);
   if (const auto attempt = attempts_.find(transaction); attempt != attempts_.end()) {
     RARE_BRANCH("transaction: a request waits for a running attempt");
@@ -102,8 +86,7 @@ void TransactionHome::Execute(WaitingRequest waiting) {
   for (int i = 0; is_whole && i < std::ssize(plan.keys); ++i) {
     const data::v1::Request& action = request.transact_write().actions(i);
     // The checks of a Redis batch only name the keys that its commands may write.
-    const bool shares =
-        participant_.Shares(action) && request.transact_write().redis_batch().empty();
+    const bool shares = action.has_check() && request.transact_write().redis_batch().empty();
     if (participant_.AwaitReservation(waiting, plan.keys[i], action) ||
         participant_.AwaitLock(waiting, plan.keys[i], transaction, /*is_ordered=*/true, shares)) {
       return;
@@ -201,7 +184,6 @@ void TransactionHome::PrepareNext(const std::string& attempt) {
     }
     if (step.keys().empty()) return Prepared(attempt);
     running.is_tentative =
-        HasFeature(context_.place.registry.cluster_version(), feature::kTentativeTransactions) &&
         HolderElapsed(running.began, context_.Now()) < kContentionTimeout &&
         context_.requests.TimeLeft(running.waiting.pending) >= kContentionTimeout;
     step.set_is_tentative(running.is_tentative);
@@ -316,11 +298,9 @@ void TransactionHome::Committed(const std::string& attempt, const data::v1::Resp
 
 // Global indexes and the stamps of global tables come from the participants' commits. With a single
 // replica, even an eventually consistent read, which ignores locks, sees every acknowledged write.
-// A node of an older release would let the remaining locks cancel the caller's next transaction.
 bool TransactionHome::MayAnswerAtCommitPoint(const Running& running) const {
   const ReplicaPointer replica = leader_.replica.lock();
-  if (!HasFeature(context_.place.registry.cluster_version(), feature::kShortCommits) ||
-      replica == nullptr || replica->view().configuration.voters.size() == 1) {
+  if (replica == nullptr || replica->view().configuration.voters.size() == 1) {
     return false;
   }
   return std::ranges::all_of(running.commit.keys(), [this](const node::v1::LockedKey& locked) {

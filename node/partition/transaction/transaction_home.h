@@ -65,7 +65,6 @@ class TransactionHome {
     std::vector<WaitingRequest> followers = {};
   };
 
-  std::optional<data::v1::Response> RefuseAtThisVersion() const;
   // Returns true, and takes `waiting`, if the request token was used in the last ten minutes.
   bool AnswerFromReceipt(WaitingRequest& waiting, const std::string& transaction, uint64_t digest);
   Mutation ReceiptOf(const std::string& transaction, uint64_t digest) const;

@@ -7,7 +7,6 @@
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "node/execution/change_records.h"
 #include "node/execution/index_reads.h"
 #include "node/execution/reads.h"
@@ -64,11 +63,6 @@ void CountTransaction(const ReplicaContext& context, const data::v1::Response& o
 void TransactionParticipant::Fail(WaitingRequest& waiting, const absl::Status& damage) {
   context_.state.store().MarkDamaged(damage);
   context_.requests.AnswerWaiting(waiting, StorageDamaged());
-}
-
-bool TransactionParticipant::Shares(const data::v1::Request& action) const {
-  return action.has_check() &&
-         HasFeature(context_.place.registry.cluster_version(), feature::kSharedChecks);
 }
 
 std::optional<HeldLock> TransactionParticipant::FindConflict(const std::string& key, bool shares,
@@ -129,11 +123,11 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
   if (auto own =
           step == nullptr ? std::nullopt : leader_.locks.FindOf(step->attempt(), key, seen)) {
     evaluated.own_locks.push_back(*std::move(own));
-  } else if (std::optional<HeldLock> lock = FindConflict(key, Shares(action), seen)) {
+  } else if (std::optional<HeldLock> lock = FindConflict(key, action.has_check(), seen)) {
     result = TransactionConflict();
     if (step != nullptr && lock->transaction == step->transaction())
       evaluated.earlier_lock = {key, *std::move(lock)};
-  } else if (step != nullptr && step->is_tentative() && Shares(action) &&
+  } else if (step != nullptr && step->is_tentative() && action.has_check() &&
              leader_.locks.HasWaitingWriter(key)) {
     // The next attempt waits behind the writer, and holds no lock on a higher key meanwhile.
     result = TransactionConflict();
@@ -295,7 +289,7 @@ bool TransactionParticipant::AwaitWriter(WaitingRequest& waiting, const Transact
   for (int i = 0; i < step.keys_size(); ++i) {
     const std::string& key = step.keys(i).key();
     uint64_t seen = 0;
-    if (!Shares(step.actions(i)) || !leader_.locks.HasWaitingWriter(key) ||
+    if (!step.actions(i).has_check() || !leader_.locks.HasWaitingWriter(key) ||
         leader_.locks.FindExclusive(key, &seen).has_value() ||
         leader_.locks.FindOf(step.attempt(), key, &seen).has_value()) {
       continue;
@@ -353,7 +347,7 @@ void TransactionParticipant::ReleaseReservations(const Actions& actions,
 void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionStep& step) {
   for (int i = 0; i < step.keys_size() && !step.is_tentative(); ++i) {
     if (AwaitLock(waiting, step.keys(i).key(), step.transaction(), step.waits(),
-                  Shares(step.actions(i))))
+                  step.actions(i).has_check()))
       return;
   }
   if (!step.is_tentative() && AwaitWriter(waiting, step)) return;
@@ -379,7 +373,7 @@ void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionSt
   Evaluation locking{.kind = Evaluation::Kind::kEffect, .response = std::move(evaluated->response)};
   for (int i = 0; i < step.actions_size(); ++i) {
     Evaluation& action = evaluated->actions[i];
-    const bool is_shared = Shares(step.actions(i));
+    const bool is_shared = step.actions(i).has_check();
     if (is_shared) leader_.locks.Shared(action.key(), step.attempt());
     locking.mutations.push_back(LockOf(action, step, is_shared));
   }

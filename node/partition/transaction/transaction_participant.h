@@ -42,8 +42,6 @@ class TransactionParticipant {
   bool ExecuteActions(WaitingRequest& waiting, const Actions& actions,
                       std::optional<data::v1::Response> success,
                       std::optional<Mutation> receipt = std::nullopt);
-  // Returns true if `action` can run beside the shared locks of its item.
-  bool Shares(const data::v1::Request& action) const;
   // Returns true, and takes `waiting`, if it waits for the lock that another transaction has on
   // `key`. It always waits for one that may have committed. If `is_ordered`, it briefly waits for
   // any, and the caller's transaction must then hold no lock on a higher key. If `shares`, only an

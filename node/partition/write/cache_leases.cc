@@ -7,7 +7,6 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "model/codec/collection_key.h"
 #include "model/codec/key_codec.h"
 #include "node/execution/reads.h"
@@ -62,11 +61,7 @@ CacheLeases::CacheLeases(const ReplicaContext& context, replication::Term term,
       term_(term),
       pipeline_(pipeline),
       locks_(locks),
-      gate_(context.place.options.lease, term,
-            HasFeature(context.place.registry.cluster_version(), feature::kQuietFailover)
-                ? quiet_since
-                : pipeline.began(),
-            context.state.eras()) {}
+      gate_(context.place.options.lease, term, quiet_since, context.state.eras()) {}
 
 // Both keys enter at once, so a write waits for one round trip and not for two.
 std::optional<std::string> CacheLeases::EnterGate(const std::string& key) {
@@ -219,13 +214,9 @@ bool CacheLeases::Resume() {
 void CacheLeases::RevokeAll() {
   is_revoking_ = true;
   std::vector<Invalidation> to_send;
-  gate_.Revoke(std::bind_front(&CacheLeases::TakesRevocations, this), &to_send);
+  gate_.Revoke(&to_send);
   if (!to_send.empty()) RARE_BRANCH("lease: grants are revoked before a transfer");
   SendInvalidations(to_send);
-}
-
-bool CacheLeases::TakesRevocations(CacheSessionId session) const {
-  return context_.place.cache_sessions->clients().TakesRevocations(session);
 }
 
 // Active holders stay, because they would take their leases again at once.
@@ -233,8 +224,7 @@ void CacheLeases::EvictLapsed(const Instant& now) {
   if (gate_.counts().holders == 0) return;
   if (!std::exchange(has_met_bound_, false) && context_.place.cache_sessions->MayGrant()) return;
   std::vector<Invalidation> to_send;
-  gate_.EvictLapsed(kEvictedGrantsAtOnce, now,
-                    std::bind_front(&CacheLeases::TakesRevocations, this), &to_send);
+  gate_.EvictLapsed(kEvictedGrantsAtOnce, now, &to_send);
   if (to_send.empty()) return;
   RARE_BRANCH("lease: a lapsed holder is evicted");
   if (!MUTANT("evicts-silently")) SendInvalidations(to_send);

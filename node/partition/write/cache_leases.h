@@ -79,7 +79,6 @@ class CacheLeases {
   bool IsChanging(const std::string& key, const CacheFill& fill, const TableInfo& table) const;
   void AnswerGranted(const CacheFill& fill, const std::string& key, Duration life,
                      data::v1::Response response);
-  bool TakesRevocations(CacheSessionId session) const;
   void EvictLapsed(const Instant& now);
   void TendEras();
   void ShrinkEras(const Instant& now);

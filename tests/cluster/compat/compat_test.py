@@ -48,10 +48,10 @@ class CompatTest(unittest.TestCase):
         cluster = Cluster(nodes=3, partitions=8)
         subprocess.run(["tar", "-xf", ARCHIVE, "--no-same-owner", "-C", cluster.directory], check=True)
         with cluster:
-            self.assertEqual(cluster.status()["cluster_version"], 3)
+            self.assertEqual(cluster.status()["cluster_version"], 11)
             self.expect_all_items(cluster)
             cluster.ringctl("cluster", "version", "--raise")
-            self.assertGreater(cluster.status()["cluster_version"], 3)
+            self.assertGreater(cluster.status()["cluster_version"], 11)
             self.expect_all_items(cluster)
             for name in cluster.commands:
                 cluster.kill(name)
@@ -68,7 +68,7 @@ class CompatTest(unittest.TestCase):
         expected = json.loads(Path(cluster.directory, "expected.json").read_text())
         tokens = [expected["last_token"]]
         with cluster:
-            self.assertEqual(cluster.status()["cluster_version"], 10)
+            self.assertEqual(cluster.status()["cluster_version"], 11)
             for step in (("health",), ("cluster", "version", "--raise"), ("locks", "prune", "--unused-s", "0")):
                 cluster.ringctl(*step)
                 entries = json.loads(cluster.ringctl("--output", "json", "kv", "entries", "settings").stdout)["entries"]

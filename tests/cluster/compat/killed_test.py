@@ -3,7 +3,10 @@
 make_fixture.py wrote the archives killed-COMMIT.tar.xz with the releases of the cluster versions 6, 7 and 9.
 """
 
+import contextlib
 import json
+import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -73,6 +76,32 @@ class KilledTest(StoredClusterTest):
                 self.assert_whole(cluster, expected)
                 cluster.ringctl("cluster", "version", "--raise")
                 self.assert_whole(cluster, expected)
+
+    def test_a_lost_node_blocks_the_opening_until_it_is_removed(self) -> None:
+        def health() -> str:
+            return str(cluster.ringctl("health", check=False).stdout)
+
+        cluster, expected = stored_cluster(ARCHIVES[0])
+        lost = cluster.commands.pop("node-2")
+        with contextlib.ExitStack() as stack:
+            stack.push(cluster)
+            logs = sorted(Path(cluster.directory).glob("node-*/log/*"))
+            for name in cluster.commands:
+                cluster.start(name)
+            await_true(120, lambda: health().count("runs 1 to 6") == 1, health)
+            self.assertIn("ringctl node remove", health())
+            self.assertEqual({cluster.page(name, "/readyz")[0] for name in cluster.commands}, {503})
+            self.assertIn("opens once", cluster.ringctl("--timeout-ms", "2000", "table", "list", check=False).stderr)
+            self.assertIn("still runs", cluster.ringctl("node", "remove", str(cluster.node_id("node-0")),
+                                                        check=False).stderr)
+            self.assertEqual(sorted(Path(cluster.directory).glob("node-*/log/*")), logs)
+            (node,) = re.findall(r"node (\d+) at \S+ runs 1 to 6", health())
+            cluster.ringctl("node", "remove", node)
+            shutil.rmtree(Path(cluster.directory, "node-2"))
+            cluster.commands["node-2"] = lost
+            cluster.start("node-2")
+            cluster.await_health(120)
+            self.assert_whole(cluster, {**expected, "nodes": [*expected["nodes"], "4"]})
 
 
 if __name__ == "__main__":

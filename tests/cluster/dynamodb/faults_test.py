@@ -120,18 +120,3 @@ class FaultTest(unittest.TestCase):
             for node in cluster.node_addresses:
                 cluster.resume(node)
             await_true(120, lambda: put() == b"{}", put)
-
-    def test_a_cluster_of_an_older_version_creates_only_plain_tables(self) -> None:
-        cluster = GatewayCluster(coordinators=1)
-        cluster.commands["coordinator-0"][:1] = ["env", "RINGLEADER_CLAIMED_VERSIONS=1-3",
-                                                 f"{BIN}/claimed/ring-coordinator"]
-        with cluster:
-            table = cluster.create_table("id")
-            refusal = "tags and table settings need cluster version 4"
-            for more in ({"GlobalSecondaryIndexes": [index("by-a", "a")]}, {"DeletionProtectionEnabled": True},
-                         {"Tags": [{"Key": "a", "Value": "b"}]}):
-                with self.subTest(more), self.assertRaisesRegex(ApiError, refusal):
-                    cluster.create_table("id", **more)
-            with self.assertRaisesRegex(ApiError, refusal):
-                cluster.call("UpdateTable", TableName=table, DeletionProtectionEnabled=True)
-            self.assertEqual(cluster.call("ListTables")["TableNames"], [table])

@@ -135,18 +135,3 @@ class TransferTest(unittest.TestCase):
             transfers = {token: amounts for teller in tellers for token, amounts in teller.transfers.items()}
             records = all_records(client(cluster, "dynamodbstreams"), arn)
             self.check_stream(records, transfers, tellers[0].audit() or {})
-
-    def test_a_cluster_of_an_older_version_refuses_transactions_and_streams(self) -> None:
-        cluster = GatewayCluster(coordinators=1)
-        cluster.commands["coordinator-0"][:1] = ["env", "RINGLEADER_CLAIMED_VERSIONS=1-4",
-                                                 f"{BIN}/claimed/ring-coordinator"]
-        with cluster:
-            table = cluster.create_table("id")
-            with self.assertRaisesRegex(ApiError, "need cluster version 5"):
-                cluster.call("TransactWriteItems",
-                             TransactItems=[{"Put": {"TableName": table, "Item": strings(id="a")}}])
-            with self.assertRaisesRegex(ApiError, "need cluster version 5"):
-                cluster.create_table("id", **streaming())
-            self.assertIn("need cluster version 5",
-                          cluster.ringctl("table", "update", table, "--stream", "keys-only", check=False).stderr)
-            self.assertEqual(cluster.call("ExecuteStatement", Statement=f'SELECT * FROM "{table}"'), {"Items": []})

@@ -113,26 +113,12 @@ class ServingTest(unittest.TestCase):
                 streams.get_shard_iterator(StreamArn=arn, ShardId="shardId-" + "9" * 20 + "-00000000",
                                            ShardIteratorType="LATEST")
 
-    def test_a_gateway_waits_for_cluster_version_7_and_ends_when_its_cluster_is_replaced(self) -> None:
+    def test_a_gateway_ends_when_its_cluster_is_replaced(self) -> None:
         cluster = Cluster(nodes=1, partitions=1, replicas=1)
-        current = list(cluster.commands["coordinator-0"])
-        cluster.commands["coordinator-0"][:1] = ["env", "RINGLEADER_CLAIMED_VERSIONS=1-6",
-                                                 f"{BIN}/claimed/ring-coordinator"]
+        current = cluster.commands["coordinator-0"]
         with cluster:
-            gateway = Gateway(cluster, "gateway-0")
-            cluster.start("gateway-0")
-            await_readiness(cluster, "gateway-0", 503, "ringctl cluster version --raise")
-            cluster.ringctl("table", "create", "things", "--key", "id:S")
-            with self.assertRaisesRegex(ClientError, "ServiceUnavailable.*at version 6"):
-                aws_client(gateway.dynamodb_port).put_item(TableName="things", Item=strings(id="a"))
-            self.assertEqual(listed(cluster), {})
-            cluster.terminate("coordinator-0")
-            cluster.commands["coordinator-0"] = current
-            cluster.start("coordinator-0")
-            await_true(120, lambda: "7" in cluster.ringctl("cluster", "version", "--raise", check=False).stdout
-                       and listed(cluster) == {"gateway-0": "STATE_READY"}, lambda: listed(cluster))
-            aws_client(gateway.dynamodb_port).put_item(TableName="things", Item=strings(id="a"))
-
+            Gateway(cluster, "gateway-0").start()
+            await_true(120, lambda: listed(cluster) == {"gateway-0": "STATE_READY"}, lambda: listed(cluster))
             cluster.kill("coordinator-0")
             current[current.index("--data") + 1] += "-new"
             cluster.start("coordinator-0")

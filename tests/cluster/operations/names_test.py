@@ -82,13 +82,3 @@ class NamesTest(unittest.TestCase):
                 cluster.add_node("node-2", "--name", name)
                 self.assertEqual(cluster.processes.pop("node-2").wait(WAIT_S), 2)
                 self.assertIn("--name may have", cluster.log("node-2"))
-
-    def test_names_wait_for_the_cluster_version_and_then_need_no_restart(self) -> None:
-        cluster = MixedCluster("1-9", nodes=1, replicas=1, partitions=1)
-        with name_servers(cluster):
-            for name in list(cluster.commands):
-                cluster.replace(name, "1-10")
-            self.assertEqual(names(cluster), {""})
-            self.assertIn("--raise", cluster.ringctl("node", "drain", "node-0", check=False).stderr)
-            cluster.ringctl("cluster", "version", "--raise")
-            await_true(WAIT_S, lambda: names(cluster) == {"node-0", "coordinator-0"}, lambda: f"{names(cluster)}")

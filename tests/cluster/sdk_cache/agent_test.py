@@ -1,4 +1,4 @@
-"""Protects the agent itself: its socket, its memory, its ways to the cluster, and the plug-ins of earlier releases."""
+"""Protects the agent itself: its socket, its memory and its ways to the cluster."""
 
 import contextlib
 import json
@@ -28,7 +28,7 @@ def setUpModule():
 class SocketTest(unittest.TestCase):
     def setUp(self):
         self.name = self.enterContext(manual_agent(server.printed["gRPC"]))
-        self.address = f"\0ringleader-agent-1/{os.geteuid()}/{self.name}"
+        self.address = f"\0ringleader-agent-2/{os.geteuid()}/{self.name}"
         self.socket = self.enterContext(socket.socket(socket.AF_UNIX))
 
     def test_malformed_requests_are_refused(self):
@@ -36,7 +36,7 @@ class SocketTest(unittest.TestCase):
         self.assertEqual(len(self.socket.recv(12)), 12)
         self.socket.sendall(struct.pack("<II", 7, 1) + b"x")
         self.assertEqual(self.socket.recv(99),
-                         struct.pack("<IIII", 7, 3, 0, 39) + b"a request to the agent needs four lines")
+                         struct.pack("<IIIIIIQ", 7, 3, 0, 38, 0, 0, 0) + b"a request to the agent needs six lines")
         self.socket.sendall(struct.pack("<II", 8, 1 << 30))
         self.assertEqual(self.socket.recv(99), b"")
 
@@ -119,43 +119,3 @@ class SecuredGatewayTest(secured.SecuredTest):
         with Application("python", self.endpoints[0], self.cluster.client_environment(),
                          coordinators=gateway.grpc) as application:
             application.await_failure(reads_of(table)[0], 0, "cannot name a gateway")
-
-
-class FirstProtocolTest(secured.SecuredTest):
-    """The plug-ins of release 93e9c44 get hits from this agent."""
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        archive = subprocess.check_output(["git", "archive", "93e9c44:client", "python", "javascript"], cwd=ROOT)
-        subprocess.run(["tar", "x", "-C", cls.folder], input=archive, check=True)
-
-    def start(self, driver, endpoint, variables, **options):
-        return self.enterContext(Application(driver, endpoint, variables, plug_ins=self.folder, **options))
-
-    def check(self, plain, endpoint, variables, **options):
-        table = create_table(plain)
-        for driver in ("python", "javascript"):
-            application = self.start(driver, endpoint, variables, **options)
-            for value, read in enumerate(reads_of(table) * 2, 1):
-                put(plain, table, value)
-                self.assertEqual(application.await_hit(read, value), value)
-            self.assertNotIn("reasons", application.statistics)
-
-    def variables(self, keys):
-        variables = {**self.cluster.client_environment(), **keys.environment()}
-        return {**variables, "NODE_EXTRA_CA_CERTS": variables["AWS_CA_BUNDLE"]}
-
-    def test_in_an_open_cluster(self):
-        self.check(server.client(), server.printed["DynamoDB"], {}, coordinators=server.printed["gRPC"])
-
-    def test_in_a_secured_cluster(self):
-        keys = self.create_user("reader", secured.allow(["dynamodb:*", "ringleader:Lease"]))
-        self.check(self.dynamodb, self.endpoints[0], self.variables(keys), coordinators=self.cluster.coordinators)
-
-    def test_an_agent_with_other_credentials_is_not_used(self):
-        keys = self.create_user("other", secured.allow("dynamodb:GetItem"))
-        with manual_agent(self.cluster.coordinators, **self.cluster.client_environment()) as name:
-            application = self.start("python", self.endpoints[0], self.variables(keys), agent=name)
-            application.await_failure(reads_of(create_table(self.dynamodb))[0], 0, "other credentials")

@@ -133,11 +133,11 @@ def manual_agent(coordinators: str, *options: str, under: Any = (), **environmen
 
 class Application:
     def __init__(self, driver: str, endpoint: str, environment: dict[str, str] | None = None, platform: str = "linux",
-                 plug_ins: str = f"{ROOT}/client", under: Any = (), **options: Any) -> None:
+                 under: Any = (), **options: Any) -> None:
         launch = DRIVERS[driver].prepare()
         setup = {"endpoint": endpoint, "options": options, "platform": platform}
-        variables = {**os.environ, **SOURCES, "PLUG_INS": plug_ins, "AWS_ENDPOINT_URL_STS": endpoint,
-                     "PYTHONPATH": ":".join(filter(None, [f"{plug_ins}/python", launch.python_path])),
+        variables = {**os.environ, **SOURCES, "PLUG_INS": f"{ROOT}/client", "AWS_ENDPOINT_URL_STS": endpoint,
+                     "PYTHONPATH": ":".join(filter(None, [f"{ROOT}/client/python", launch.python_path])),
                      **(environment or {})}
         self.errors = tempfile.TemporaryFile()
         self.process: Any = subprocess.Popen(

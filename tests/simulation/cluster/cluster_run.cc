@@ -332,11 +332,10 @@ void DrawIndexes(Random& random, NodeOptions& node) {
 // Makes the rare paths of iterators, write sessions, logs, old splits and shards common in some
 // runs.
 void DrawCaches(Random& random, ClusterOptions& options) {
-  // Some clients let their grants lapse at once, and some are of a release without revocations.
+  // Some clients let their grants lapse at once.
   options.lanes.resize(3);
   for (client::CacheLaneOptions& lane : options.lanes) {
     if (random.Chance(0.4)) lane.unused_min = std::chrono::milliseconds(random.Below(2) * 200);
-    lane.takes_revocations = random.Chance(0.8);
   }
   if (random.Chance(0.2)) options.node.partition.lease.holders_max = random.Between(2, 8);
   NodeOptions& node = options.node;
@@ -498,15 +497,11 @@ ExtraWorkloads DrawWorkloads(Simulation& simulation, const ClusterRunOptions& ru
   if (run.has_pressure) Pressure::Draw(random, options);
   if (run.grows) Pressure::DrawGrowth(random, options);
   const bool has_others = !has_rows || run.has_pressure || run.grows;
-  const uint32_t version = options.coordinator_versions.newest;
-  const bool has_indexes =
-      has_others && random.Chance(kIndexesChance) && HasFeature(version, feature::kVectorIndexes);
+  const bool has_indexes = has_others && random.Chance(kIndexesChance);
   if (has_indexes) DrawIndexes(random, options.node);
   DrawCaches(random, options);
-  const bool has_bank =
-      has_others && random.Chance(kBankChance) && HasFeature(version, feature::kTransactions);
-  if (has_bank && random.Chance(kJobsChance) && HasFeature(version, feature::kKinesis))
-    options.jobs = DrawJobLimits(random);
+  const bool has_bank = has_others && random.Chance(kBankChance);
+  if (has_bank && random.Chance(kJobsChance)) options.jobs = DrawJobLimits(random);
   if (options.jobs.has_value()) options.trigger_targets = Triggers::NewTarget(simulation);
   return {has_rows, has_indexes, has_bank};
 }
@@ -541,7 +536,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   options.encrypts = seed % 3 == 0;
   Pressure::DrawQueues(seed, options);
   OverrideClocks(run, options);
-  if (run.upgrades) options.coordinator_versions.newest = Upgrade::FirstVersion(seed);
+  if (run.upgrades) options.coordinator_versions.newest = kClusterVersionOldest;
   if (run.is_elastic) Resizes::Draw(random, options);
   const bool is_heavy = random.Chance(kHeavyChance) || run.is_heavy;
   const Duration faults_last =

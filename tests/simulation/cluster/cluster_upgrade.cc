@@ -1,19 +1,9 @@
 #include "tests/simulation/cluster/cluster_upgrade.h"
 
-#include <vector>
-
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
 
 namespace ringleader::simulation {
-
-uint32_t Upgrade::FirstVersion(uint64_t seed) {
-  // Versions 1, 2, 4 and 5 had no release of their own.
-  std::vector<uint32_t> released = {3};
-  for (uint32_t version = 6; version < kClusterVersionNewest; ++version)
-    released.push_back(version);
-  return released[seed % released.size()];
-}
 
 void Upgrade::RestartCoordinators() {
   if (!is_pending()) return;
@@ -29,13 +19,8 @@ void Upgrade::RestartCoordinators() {
 
 void Upgrade::Step() {
   if (!is_pending()) return;
-  Random& random = world_.simulation().random();
-  const uint32_t wanted =
-      random.Chance(0.5)
-          ? kClusterVersionNewest
-          : static_cast<uint32_t>(random.Between(version_ + 1, kClusterVersionNewest));
-  ++counts_[RaiseTo(wanted).ok() ? "upgrade: raised under faults"
-                                 : "upgrade: refused, or not known"];
+  ++counts_[RaiseTo(kClusterVersionNewest).ok() ? "upgrade: raised under faults"
+                                                : "upgrade: refused, or not known"];
 }
 
 bool Upgrade::Settle(std::string* why_not) {

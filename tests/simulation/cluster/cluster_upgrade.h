@@ -1,4 +1,4 @@
-// Upgrade takes a cluster from a released cluster version to the newest one, under load and faults.
+// Upgrade takes a cluster from the last release's version to the newest one, under load and faults.
 // All processes run today's code, so it tests the feature gates and not the older programs.
 //
 // Not thread-safe. Its methods wait, so they are called between events.
@@ -15,9 +15,6 @@ namespace ringleader::simulation {
 
 class Upgrade {
  public:
-  // Returns the version at which the seed's cluster forms. Consecutive seeds take them in turn.
-  static uint32_t FirstVersion(uint64_t seed);
-
   // The world outlives the object. If it forms at the newest version, the methods do nothing.
   explicit Upgrade(ClusterWorld& world)
       : world_(world), version_(world.options().coordinator_versions.newest) {}
@@ -25,7 +22,7 @@ class Upgrade {
   bool is_pending() const { return version_ < kClusterVersionNewest; }
   // Restarts the coordinators one by one as the newest build. The cluster keeps its version.
   void RestartCoordinators();
-  // Tries once to raise the version, by one step or by several.
+  // Tries once to raise the version.
   void Step();
   // Tries once to raise the version to the newest. Returns true if the cluster has that version.
   bool Settle(std::string* why_not);

@@ -113,8 +113,8 @@ class RegionRun {
     Join(2);
     ChangeDefinition();
     Pass();
-    if (!world_->is_mixed() && world_->ClockSpread() > kLongLife) CheckLongLife();
-    if (!world_->is_mixed() && random_.Chance(0.4)) ForgetHistory();
+    if (world_->ClockSpread() > kLongLife) CheckLongLife();
+    if (random_.Chance(0.4)) ForgetHistory();
     const uint64_t ending = random_.Below(4);
     if (ending == 0) Leave();
     if (ending == 1 || ending == 2) Lose(/*is_replaced=*/ending == 2);
@@ -196,8 +196,8 @@ class RegionRun {
   // Two regions change different settings while they cannot reach each other.
   void ChangeDefinition() {
     const size_t site = AnyMember();
-    const size_t other = world_->is_mixed() ? site : (site + 1) % 3;
-    for (size_t to = 0; to < 3 && other != site; ++to) {
+    const size_t other = (site + 1) % 3;
+    for (size_t to = 0; to < 3; ++to) {
       if (to == site) continue;
       faults_.Cut(site, to, std::chrono::seconds(2));
       faults_.Cut(to, site, std::chrono::seconds(2));

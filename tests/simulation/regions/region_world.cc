@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "coordinator/control/job_port.h"
 #include "jobs/runner/record_keys.h"
 #include "tests/simulation/cluster/cluster_pressure.h"
@@ -59,7 +58,6 @@ RegionWorld::RegionWorld(Simulation& simulation, Random& random)
   limits_.batch_records = static_cast<uint32_t>(DrawScale(random, 2, 64));
   if (limits_.batch_records % 4 != 0) limits_.busy_records_per_s = 1;
   limits_.clock_tolerance = std::chrono::minutes(1);
-  is_mixed_ = random.Chance(0.3);
   if (random.Chance(0.5)) skew_max_ = std::chrono::seconds(random.Between(1, 20));
   retention_ = std::chrono::seconds(random.Chance(0.5) ? random.Between(1, 4) : 3600);
   for (const char* const name : {"east", "west", "north"}) AddSite(name);
@@ -107,8 +105,6 @@ ClusterOptions RegionWorld::DrawCluster(size_t number) {
   cluster.node.partition.stream_retention = retention_;
   cluster.watch_period = std::chrono::milliseconds(100);
   cluster.jobs.emplace();
-  if (is_mixed_ && random_.Chance(0.6))
-    cluster.coordinator_versions.newest = feature::kGlobalTables.version;
   cluster.trigger_targets = std::make_shared<NoTargets>();
   cluster.region = [this, number](HostId host) { return OptionsOf(number, host); };
   Pressure::DrawMisses(random_, cluster);

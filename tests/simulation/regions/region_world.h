@@ -54,8 +54,6 @@ class RegionWorld {
   size_t size() const { return sites_.size(); }
   Site& site(size_t number) { return sites_[number]; }
   Simulation& simulation() { return simulation_; }
-  // Returns true if some regions may be at cluster version 7.
-  bool is_mixed() const { return is_mixed_; }
   // Returns the largest difference between the regions' times of day.
   Duration ClockSpread() const;
   void Violation(const std::string& what) { sites_.front().world->Violation(what); }
@@ -70,7 +68,6 @@ class RegionWorld {
   Simulation& simulation_;
   Random& random_;
   regions::RegionLimits limits_;
-  bool is_mixed_ = false;
   Duration skew_max_{0};
   Duration retention_{0};
   std::deque<Site> sites_;

@@ -5,7 +5,6 @@
 
 #include "access/iam/actions.h"
 #include "access/table_copies.h"
-#include "common/process/features.h"
 #include "tests/simulation/env/simulated_file_system.h"
 #include "tests/simulation/env/simulation.h"
 
@@ -17,10 +16,9 @@ using Parameters = std::vector<std::pair<std::string, std::string>>;
 class DecisionsTest : public testing::Test {
  protected:
   // Returns a user who is allowed everything, except by `statement`.
-  CallerPtr User(uint32_t cluster_version, const std::string& statement = "") {
+  CallerPtr User(const std::string& statement = "") {
     v1::Update update;
     update.mutable_catalog()->set_map_version(++version_);
-    update.mutable_catalog()->set_cluster_version(cluster_version);
     update.mutable_records()->set_version(version_);
     update.set_age_ms(0);
     v1::Record& user = *update.mutable_records()->add_records();
@@ -41,7 +39,7 @@ class DecisionsTest : public testing::Test {
     return R"({"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*",)" + rest + "]}";
   }
 
-  iam::Plan PlanOf(uint32_t cluster_version, const std::string& action, const Parameters& given) {
+  iam::Plan PlanOf(const std::string& action, const Parameters& given) {
     v1::CallRequest request;
     request.set_action(action);
     for (const auto& [name, value] : given) {
@@ -49,8 +47,7 @@ class DecisionsTest : public testing::Test {
       parameter.set_name(name);
       parameter.set_value(value);
     }
-    return iam::PlanAction(authorizer_, User(cluster_version),
-                           {crypto::KeyList::Generate(), "", ""}, request);
+    return iam::PlanAction(authorizer_, User(), {crypto::KeyList::Generate(), "", ""}, request);
   }
 
   uint64_t version_ = 0;
@@ -72,7 +69,7 @@ TEST_F(DecisionsTest, FollowingAStreamNeedsTheStreamItsTableAndTheTarget) {
     const std::string deny =
         absl::StrCat(R"(,{"Effect":"Deny","Action":"dynamodb:)", action,
                      R"(","Resource":"arn:aws:dynamodb:*:*:table/)", path, R"("})");
-    return AuthorizeCopy(authorizer_, User(feature::kExtendedIam.version, deny), replica).ok();
+    return AuthorizeCopy(authorizer_, User(deny), replica).ok();
   };
   EXPECT_TRUE(is_allowed_despite("PutItem", "orders"));
   EXPECT_FALSE(is_allowed_despite("GetRecords", "orders/stream/*"));
@@ -80,7 +77,7 @@ TEST_F(DecisionsTest, FollowingAStreamNeedsTheStreamItsTableAndTheTarget) {
   EXPECT_FALSE(is_allowed_despite("PutItem", "copy"));
 }
 
-TEST_F(DecisionsTest, NewRecordsWaitForVersion7) {
+TEST_F(DecisionsTest, TagsProvidersAndServicePrincipalsAreSaved) {
   const std::vector<std::pair<std::string, Parameters>> calls = {
       {"CreateUser", {{"UserName", "bo"}, {"Tags.member.1.Key", "a"}, {"Tags.member.1.Value", ""}}},
       {"CreateOpenIDConnectProvider", {{"Url", "https://a.test"}}},
@@ -94,11 +91,7 @@ TEST_F(DecisionsTest, NewRecordsWaitForVersion7) {
         {"AssumeRolePolicyDocument", PolicyOf(R"("Principal":{"Service":"a"}})")}}},
       {"StartDataEvents", {{"TableName", "redis/0"}}}};
   for (const auto& [action, parameters] : calls) {
-    const iam::Plan early = PlanOf(0, action, parameters);
-    EXPECT_THAT(early.response.message(), testing::HasSubstr("needs cluster version 7")) << action;
-    EXPECT_FALSE(early.changes_records()) << action;
-    EXPECT_TRUE(PlanOf(feature::kExtendedIam.version, action, parameters).changes_records())
-        << action;
+    EXPECT_TRUE(PlanOf(action, parameters).changes_records()) << action;
   }
 }
 
@@ -106,9 +99,7 @@ TEST_F(DecisionsTest, NoMemberOfAListIsIgnored) {
   for (const char* name : {"TagKeys.member.3", "TagKeys.member.0", "TagKeys.member.02",
                            "TagKeys.member.2.Key", "TagKeys[]", "TagKeys"}) {
     const Parameters given = {{"UserName", "ada"}, {"TagKeys.member.1", "a"}, {name, "b"}};
-    EXPECT_EQ(PlanOf(feature::kExtendedIam.version, "UntagUser", given).response.error(),
-              "ValidationError")
-        << name;
+    EXPECT_EQ(PlanOf("UntagUser", given).response.error(), "ValidationError") << name;
   }
 }
 

@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/routing/router.h"
 #include "common/base/logging.h"
-#include "common/process/features.h"
 #include "model/codec/collection_key.h"
 #include "ringleader/prometheus.h"
 #include "tests/simulation/cluster/cluster_pages.h"
@@ -22,12 +21,11 @@ class QueryCacheTest : public ::testing::TestWithParam<RoutePolicy> {
  protected:
   static constexpr HostId kReaderHost = kClientHosts + 1;
 
-  void Start(uint32_t version = kClusterVersionNewest) {
+  void Start() {
     SetLogLevel(LogLevel::kOff);
     ClusterOptions options = ThingsOptions(/*clients=*/2);
     options.routes = {GetParam()};
     options.cache_bytes = {1 << 20};
-    options.coordinator_versions.newest = version;
     world_ = std::make_unique<ClusterWorld>(simulation_, options);
     CreateWithThings(simulation_, *world_);
     const TableOptions table{
@@ -237,16 +235,6 @@ TEST_P(QueryCacheTest, MoreWritesMayWaitForACollectionThanForAnItem) {
     EXPECT_EQ(static_cast<client::Router&>(router).counts().retries, 0U);
   });
   world_->Resume(kReaderHost);
-}
-
-TEST_P(QueryCacheTest, QueriesWaitForTheClusterVersion) {
-  Start(feature::kCachedQueries.version - 1);
-  CacheItem();
-  for (int i = 0; i < 5; ++i) EXPECT_EQ(Page(all_), "123 of 3");
-  EXPECT_EQ(Uncached("old_server"), 4);
-  EXPECT_THAT(PrometheusText(reader().metrics()),
-              testing::HasSubstr(
-                  "\nringleader_client_requests_total{operation=\"query\",result=\"ok\"} 5\n"));
 }
 
 // Eras in the log depend on these bytes.

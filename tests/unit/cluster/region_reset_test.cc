@@ -12,7 +12,6 @@ TEST(RegionResetTest, ARepairWaitsForAPeerWhoseVersionIsUnknown) {
   Simulation simulation(1);
   Random random(5);
   RegionWorld world(simulation, random);
-  ASSERT_FALSE(world.is_mixed()) << "choose a seed with which no region has an older version";
   world.Introduce();
   RegionWorkload(world, random.Fork()).CreateTable();
   for (const char* const region : {"west", "north"}) {

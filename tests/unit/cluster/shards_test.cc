@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
-#include "common/process/features.h"
+#include "coordinator/metadata/replay_gates.h"
 #include "coordinator/placement/shard_planner.h"
 #include "gateway/dynamodb/operations/streams/stream_shards.h"
 #include "node/partition/state/effects.h"
@@ -73,7 +73,7 @@ class ShardListTest : public CatalogFixture {
     client::ClusterMap map;
     EXPECT_TRUE(map.Apply(metadata_.MapSince(0)).ok());
     const v1::Stream& stream = metadata_.streams().all().begin()->second;
-    std::vector<StreamShard> shards = dynamodb::ListStreamShards(map, stream, wall_ms_);
+    std::vector<StreamShard> shards = dynamodb::ListStreamShards(map, stream);
     for (const StreamShard& shard : shards) {
       const auto name = dynamodb::ShardName::Parse(shard.name.Text());
       EXPECT_EQ(dynamodb::FindStreamShard(map, stream, name.value()).value().through,
@@ -91,7 +91,7 @@ class ShardListTest : public CatalogFixture {
 };
 
 TEST_F(ShardListTest, TheMapOfAMonthIsNoLargerThanThatOfThreeDays) {
-  Start(feature::kClosingShards.version);
+  Start(replay::kClosingShards.version);
   Split(1);
   const auto largest_of_a_day = [this] {
     size_t bytes = 0;
@@ -110,7 +110,7 @@ TEST_F(ShardListTest, TheMapOfAMonthIsNoLargerThanThatOfThreeDays) {
 }
 
 TEST_F(ShardListTest, JumpsOfTheClockForgetNoShardAndStopNoPeriod) {
-  Start(feature::kClosingShards.version);
+  Start(replay::kClosingShards.version);
   Pass(hours(5));
   const dynamodb::ShardName first = Shards().at(0).name;
   for (const int64_t days : {400, -400}) {
@@ -125,7 +125,7 @@ TEST_F(ShardListTest, JumpsOfTheClockForgetNoShardAndStopNoPeriod) {
 }
 
 TEST_F(ShardListTest, WithoutAPeriodOnlyASplitClosesAShard) {
-  Start(feature::kClosingShards.version, Duration(0));
+  Start(replay::kClosingShards.version, Duration(0));
   Pass(hours(9));
   Split(1);
   Pass(hours(47));
@@ -135,28 +135,27 @@ TEST_F(ShardListTest, WithoutAPeriodOnlyASplitClosesAShard) {
 }
 
 TEST_F(ShardListTest, AShortPeriodCannotGrowTheMapWithoutBound) {
-  Start(feature::kClosingShards.version, std::chrono::seconds(1));
+  Start(replay::kClosingShards.version, std::chrono::seconds(1));
   Pass(hours(47));
   EXPECT_EQ(Shards().size(), 2U * kListedShardsMax);
 }
 
 TEST_F(ShardListTest, ARaiseKeepsTheIdsAndStartsTheFirstPeriod) {
-  Start(feature::kClosingShards.version - 1);
+  Start(replay::kClosingShards.version - 1);
   Split(1);
   Pass(hours(9));
-  const std::vector<StreamShard> old = Shards();
-  ASSERT_EQ(old.size(), 4U);
-  EXPECT_EQ(old[3].name.Text(), "shardId-00000000000000000004-0000000000000064");
   v1::Command command;
   command.mutable_describe_coordinator()->set_coordinator(1);
   command.mutable_describe_coordinator()->set_incarnation(1);
-  *command.mutable_describe_coordinator()->mutable_versions() = VersionsMessage({});
+  *command.mutable_describe_coordinator()->mutable_versions() = VersionsMessage({.oldest = 1});
   Apply(command);
-  command.mutable_raise_version()->set_from(feature::kClosingShards.version - 1);
-  command.mutable_raise_version()->set_to(feature::kClosingShards.version);
+  command.mutable_raise_version()->set_from(replay::kClosingShards.version - 1);
+  command.mutable_raise_version()->set_to(replay::kClosingShards.version);
   Apply(command);
   Pass(hours(3));
-  EXPECT_EQ(Shards().size(), 4U);
+  const std::vector<StreamShard> old = Shards();
+  ASSERT_EQ(old.size(), 4U);
+  EXPECT_EQ(old[3].name.Text(), "shardId-00000000000000000004-0000000000000064");
   Pass(hours(2));
   const std::vector<StreamShard> shards = Shards();
   ASSERT_EQ(shards.size(), 7U);
@@ -170,7 +169,7 @@ TEST_F(ShardListTest, ARaiseKeepsTheIdsAndStartsTheFirstPeriod) {
 
 // The survivor's log may be shorter than the boundaries, and would then write into closed shards.
 TEST_F(ShardListTest, ARecoveredPartitionHasOneNewShardWithAllItsRecords) {
-  Start(feature::kClosingShards.version);
+  Start(replay::kClosingShards.version);
   Pass(hours(9));
   const StreamShard newest = Shards().back();
   v1::Command command;

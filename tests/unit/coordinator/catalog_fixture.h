@@ -32,7 +32,7 @@ class CatalogFixture : public ::testing::Test {
     ASSERT_TRUE(metadata_.Apply(command).ok());
     command.mutable_register_node()->set_incarnation(1);
     command.mutable_register_node()->set_address("node");
-    *command.mutable_register_node()->mutable_versions() = VersionsMessage({});
+    *command.mutable_register_node()->mutable_versions() = VersionsMessage({.oldest = 1});
     ASSERT_TRUE(metadata_.Apply(command).ok());
     command.mutable_form_partitions()->add_partitions()->add_nodes(1);
     command.mutable_form_partitions()->add_partitions()->add_nodes(1);

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/process/features.h"
+#include "coordinator/metadata/replay_gates.h"
 #include "tests/unit/coordinator/balancer_model.h"
 #include "tests/unit/coordinator/three_nodes.h"
 
@@ -119,7 +119,7 @@ TEST_F(DisputesTest, TheDisputeEndsWhenTheLastDifferingReplicaHasMoved) {
 
 class DisputedPartitionTest : public ::testing::Test {
  protected:
-  void SetUp() override { FormThreeNodes(metadata_, feature::kDisputes.version); }
+  void SetUp() override { FormThreeNodes(metadata_, replay::kDisputes.version); }
 
   void Dispute() {
     Divergence divergence{.partition = 1, .index = 20};
@@ -142,21 +142,6 @@ TEST_F(DisputedPartitionTest, IsForgottenIfTwoPassesDoNotFindItAgain) {
   later.raw = later.boot += std::chrono::hours(1);
   disputes_.Update(metadata_, {}, later);
   EXPECT_FALSE(disputes_.Contains(1));
-}
-
-TEST_F(DisputedPartitionTest, AForkStaysWhenAnOlderReleaseOpensItsReplica) {
-  metadata_ = Metadata();
-  FormThreeNodes(metadata_);
-  const v1::Replica& replica = metadata_.partitions().at(1).wish(0);
-  ASSERT_LT(metadata_.FindNode(replica.node())->node().versions().newest(), 9U);
-  Observations seen;
-  v1::ReplicaReport& report = seen[replica.node()].replicas[1];
-  report.set_replica(replica.id());
-  for (const bool is_reported : {true, false}) {
-    report.set_forked(is_reported);
-    disputes_.Update(metadata_, {}, Instant(), seen);
-    EXPECT_TRUE(disputes_.Contains(1));
-  }
 }
 
 TEST_F(DisputedPartitionTest, DoesNotSplitForItsSize) {

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "client/routing/map.h"
-#include "common/process/features.h"
+#include "coordinator/metadata/replay_gates.h"
 #include "coordinator/placement/capacity_shares.h"
 #include "coordinator/placement/old_splits.h"
 #include "coordinator/placement/weights.h"
@@ -27,7 +27,7 @@ class ScalingTest : public CatalogFixture {
     v1::Command command;
     command.mutable_register_node()->set_incarnation(incarnation);
     command.mutable_register_node()->set_address(absl::StrCat("node-", incarnation));
-    *command.mutable_register_node()->mutable_versions() = VersionsMessage({});
+    *command.mutable_register_node()->mutable_versions() = VersionsMessage({.oldest = 1});
     return metadata_.Apply(command);
   }
   // Returns how many nodes could join and leave, one after the other.
@@ -45,7 +45,7 @@ class ScalingTest : public CatalogFixture {
 };
 
 TEST_F(ScalingTest, ASplitReplacesItsParentInACompleteMapAndInTheImage) {
-  FormAt(feature::kSplits.version);
+  FormAt(replay::kSplits.version);
   const uint64_t before = metadata_.version();
   EXPECT_EQ(FinishSplit(1, UINT64_MAX).error, v1::ERROR_INVALID);
   ASSERT_TRUE(FinishSplit(1, 100).ok());
@@ -62,7 +62,7 @@ TEST_F(ScalingTest, ASplitReplacesItsParentInACompleteMapAndInTheImage) {
 }
 
 TEST_F(ScalingTest, SplitsReachANewClientAsChangesAndAnOlderOneAsAWholeMap) {
-  FormAt(feature::kTrimmedRecords.version);
+  FormAt(replay::kTrimmedRecords.version);
   client::ClusterMap map;
   ASSERT_TRUE(map.Apply(metadata_.MapSince(0)).ok());
   ASSERT_TRUE(FinishSplit(1, 100).ok());
@@ -76,7 +76,7 @@ TEST_F(ScalingTest, SplitsReachANewClientAsChangesAndAnOlderOneAsAWholeMap) {
 }
 
 TEST_F(ScalingTest, TheRecordOfASplitEndsWhenNothingNeedsIt) {
-  FormAt(feature::kTrimmedRecords.version);
+  FormAt(replay::kTrimmedRecords.version);
   const uint64_t before = metadata_.version();
   ASSERT_TRUE(FinishSplit(1, 100).ok());
   v1::AddTable streamed = Orders();
@@ -105,7 +105,7 @@ TEST_F(ScalingTest, TheRecordOfASplitEndsWhenNothingNeedsIt) {
 }
 
 TEST_F(ScalingTest, ANodeWithoutTheChildrenKeepsTheParentWhileOneHasNoLeader) {
-  FormAt(feature::kSplits.version);
+  FormAt(replay::kSplits.version);
   ASSERT_TRUE(FinishSplit(1, 100).ok());
   for (const uint64_t child : {3, 4}) {
     v1::Command command;
@@ -128,13 +128,13 @@ TEST_F(ScalingTest, ANodeWithoutTheChildrenKeepsTheParentWhileOneHasNoLeader) {
 }
 
 TEST_F(ScalingTest, AnOlderClusterNeitherSplitsNorForgetsNodes) {
-  FormAt(feature::kSplits.version - 1);
+  FormAt(replay::kSplits.version - 1);
   EXPECT_EQ(FinishSplit(1, 100).error, v1::ERROR_VERSION);
   EXPECT_EQ(JoinAndRemove(2000), kNodesMax - 1);
 }
 
 TEST_F(ScalingTest, RemovedNodesStopCountingAndTheirRecordsAreBounded) {
-  FormAt(feature::kSplits.version);
+  FormAt(replay::kSplits.version);
   EXPECT_EQ(JoinAndRemove(3000), 3000U);
   EXPECT_LE(metadata_.nodes().size(), kNodesMax + 1);
   EXPECT_NE(metadata_.FindNode(1), nullptr);
@@ -142,7 +142,7 @@ TEST_F(ScalingTest, RemovedNodesStopCountingAndTheirRecordsAreBounded) {
 }
 
 TEST_F(ScalingTest, CapacityFollowsDemandAndAddsUp) {
-  FormAt(feature::kSplits.version);
+  FormAt(replay::kSplits.version);
   ASSERT_TRUE(Register(2).ok());
   dynamodb::v1::TableSettings settings;
   settings.set_provisioned(true);

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "common/process/features.h"
+#include "coordinator/metadata/replay_gates.h"
 #include "tests/unit/coordinator/catalog_fixture.h"
 
 namespace ringleader::coordinator {
@@ -17,7 +17,7 @@ using ::testing::IsEmpty;
 class SchemaChangesTest : public CatalogFixture {
  protected:
   void SetUp() override {
-    FormAt(feature::kIndexes.version);
+    FormAt(replay::kIndexes.version);
     v1::AddTable added = Orders();
     added.set_settings("tags");
     CreateActive(added);

@@ -1,7 +1,6 @@
 // Protects the reasons for which a default cluster splits, and the loads for which it must not.
 #include <gtest/gtest.h>
 
-#include "common/process/features.h"
 #include "coordinator/placement/split_planner.h"
 
 namespace ringleader::coordinator {
@@ -10,14 +9,14 @@ namespace {
 class SplitReasonsTest : public testing::Test {
  protected:
   // Forms three idle nodes with one partition, which node 1 leads.
-  void Form(bool is_default = true, uint32_t version = feature::kSplitReasons.version) {
+  void Form(bool is_default = true) {
     v1::Command command;
     v1::FormationPlan& plan = *command.mutable_found_cluster();
     plan.set_formation(7);
     plan.add_incarnations(1);
     plan.set_partitions(1);
     plan.set_replicas(3);
-    plan.set_cluster_version(version);
+    plan.set_cluster_version(kClusterVersionNewest);
     plan.set_splits_for_nodes(is_default);
     ASSERT_TRUE(metadata_.Apply(command).ok());
     for (const char* address : {"a", "b", "c"}) Join(address);
@@ -165,12 +164,6 @@ TEST_F(SplitReasonsTest, AClusterWhosePartitionsWereGivenKeepsThem) {
   Leader().mutable_strain()->set_applier_share(1);
   Leader().mutable_strain()->set_waiting_reads(100);
   EXPECT_FALSE(SplitsWithin(600));
-}
-
-TEST_F(SplitReasonsTest, NoReasonIsRecordedWhileAnOlderCoordinatorMayRun) {
-  Form(/*is_default=*/true, feature::kSplitReasons.version - 1);
-  Join("d");
-  EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_NONE);
 }
 
 }  // namespace

@@ -9,7 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
+#include "coordinator/metadata/replay_gates.h"
 #include "coordinator/metadata/table_definition.h"
 #include "tests/unit/coordinator/catalog_fixture.h"
 
@@ -30,7 +30,7 @@ v1::Index LocalIndexOn(const std::string& name, const std::string& attribute) {
 
 TEST_F(TableCatalogTest, AnOldClusterRefusesEveryNewFieldAndStoresAPlainTableAsBefore) {
   // Protects: old and new builds hold the same state until the cluster version is raised.
-  FormAt(feature::kIndexes.version - 1);
+  FormAt(replay::kIndexes.version - 1);
   std::vector<v1::AddTable> refused(5, Orders());
   *refused[0].mutable_schema()->add_indexes() = GlobalIndexOn("by_day", "day");
   refused[1].mutable_schema()->set_expiry_attribute("expires");
@@ -75,7 +75,7 @@ TEST(TableReceiptsTest, TheySurviveARestartAndAreBoundedInSize) {
 
 TEST_F(TableCatalogTest, IndexesAndTablesNeverShareAnIdEvenAfterARestart) {
   // Protects: a retired id stays retired, so a new index must not receive one.
-  FormAt(feature::kIndexes.version);
+  FormAt(replay::kIndexes.version);
   v1::AddTable added = Orders();
   *added.mutable_schema()->add_indexes() = LocalIndexOn("by_total", "total");
   CreateActive(added);
@@ -93,7 +93,7 @@ TEST_F(TableCatalogTest, IndexesAndTablesNeverShareAnIdEvenAfterARestart) {
 
 TEST_F(TableCatalogTest, ARepeatedRequestSucceedsWithoutUndoingALaterOne) {
   // Protects: a retry after a lost response neither fails nor applies twice.
-  FormAt(feature::kIndexes.version);
+  FormAt(replay::kIndexes.version);
   v1::AddTable added = Orders();
   added.set_request_id(10);
   CreateActive(added);
@@ -116,7 +116,7 @@ TEST_F(TableCatalogTest, ARepeatedRequestSucceedsWithoutUndoingALaterOne) {
 
 TEST_F(TableCatalogTest, OnlyIndexesAndExpiryRaiseTheSchemaVersion) {
   // Protects: tagging a table costs the partitions nothing, and works while it is being created.
-  FormAt(feature::kIndexes.version);
+  FormAt(replay::kIndexes.version);
   ASSERT_TRUE(Create(Orders()).ok());
   v1::UpdateTableRequest request;
   request.set_settings("tags");
@@ -134,7 +134,7 @@ TEST_F(TableCatalogTest, OnlyIndexesAndExpiryRaiseTheSchemaVersion) {
 
 TEST_F(TableCatalogTest, ARefusedUpdateChangesNothing) {
   // Protects: an update applies all of its changes or none.
-  FormAt(feature::kIndexes.version);
+  FormAt(replay::kIndexes.version);
   v1::AddTable added = Orders();
   *added.mutable_schema()->add_indexes() = LocalIndexOn("by_total", "total");
   *added.mutable_schema()->add_indexes() = GlobalIndexOn("by_day", "day");
@@ -161,7 +161,7 @@ TEST_F(TableCatalogTest, ARefusedUpdateChangesNothing) {
 
 TEST_F(TableCatalogTest, AProtectedTableIsDeletedOnlyAfterTheProtectionIsLifted) {
   // Protects: deletion protection holds for every client, because the state machine enforces it.
-  FormAt(feature::kIndexes.version);
+  FormAt(replay::kIndexes.version);
   v1::AddTable added = Orders();
   added.set_deletion_protection(true);
   CreateActive(added);
@@ -176,7 +176,7 @@ TEST_F(TableCatalogTest, AProtectedTableIsDeletedOnlyAfterTheProtectionIsLifted)
 
 TEST_F(TableCatalogTest, TheCatalogStaysSmallEnoughForACheckpoint) {
   // Protects: tags cannot grow the metadata until a coordinator is unable to read it back.
-  FormAt(feature::kIndexes.version);
+  FormAt(replay::kIndexes.version);
   v1::AddTable added = Orders();
   added.set_settings(std::string(kTableSettingsBytesMax, 's'));
   while (Create(added).ok()) added.set_name(absl::StrCat("table", metadata_.tables().size()));

@@ -1,7 +1,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/process/features.h"
 #include "tests/unit/coordinator/catalog_fixture.h"
 #include "tests/unit/coordinator/service_callers.h"
 
@@ -11,8 +10,7 @@ namespace {
 // One coordinator, and one node that leads four partitions.
 class TableServiceTest : public ::testing::Test {
  protected:
-  void StartAt(uint32_t cluster_version) {
-    world_.versions[1] = {kClusterVersionFirst, cluster_version};
+  void Start() {
     world_.Start(1);
     ASSERT_TRUE(world_.RunUntil([&] { return world_.Leader() == 1; }, std::chrono::seconds(5)));
     node_.Register(1);
@@ -37,20 +35,9 @@ class TableServiceTest : public ::testing::Test {
   v1::UpdateTableRequest update_;
 };
 
-TEST_F(TableServiceTest, AnOldClusterCreatesPlainTablesAndLogsNoUpdate) {
-  // Protects: a new client works before the raise, and old coordinators meet no unknown command.
-  StartAt(feature::kIndexes.version - 1);
-  const v1::TableResponse created = Call("CreateTable", create_);
-  EXPECT_EQ(created.outcome().error(), v1::ERROR_NONE);
-  EXPECT_EQ(created.table().last_request(), 0u);
-  const v1::TableResponse refused = Call("UpdateTable", update_);
-  EXPECT_THAT(refused.outcome().message(), ::testing::HasSubstr("cluster version --raise"));
-  EXPECT_EQ(refused.version(), 0u) << "the command was proposed";
-}
-
 TEST_F(TableServiceTest, DescribeTableSumsThePartitionsFigures) {
   // Protects: sizes and backfill progress, also when later reports leave the table out.
-  StartAt(feature::kIndexes.version);
+  Start();
   const uint64_t table = Call("CreateTable", create_).table().id();
   Pass();
   *update_.add_create_indexes() = GlobalIndexOn("by_day", "day");
@@ -76,7 +63,7 @@ TEST_F(TableServiceTest, DescribeTableSumsThePartitionsFigures) {
 
 TEST_F(TableServiceTest, NodesReceiveTheWallTimeOnlyWhileATableHasExpiry) {
   // Protects: expiry pauses without this time, and other clusters stay quiet.
-  StartAt(feature::kIndexes.version);
+  Start();
   Call("CreateTable", create_);
   Pass();
   EXPECT_THAT(node_.wall_times_us, ::testing::IsEmpty());

@@ -1,7 +1,7 @@
 // Tests the streams of the table catalog: ids, schema versions, retention and the cluster version.
 #include <gtest/gtest.h>
 
-#include "common/process/features.h"
+#include "coordinator/metadata/replay_gates.h"
 #include "tests/unit/coordinator/catalog_fixture.h"
 
 namespace ringleader::coordinator {
@@ -21,7 +21,7 @@ class TableStreams : public CatalogFixture {
 };
 
 TEST_F(TableStreams, EachEnablingHasAHigherIdAndALaterLabel) {
-  FormAt(feature::kStreams.version);
+  FormAt(replay::kStreams.version);
   CreateActive();
   EXPECT_EQ(SetView(v1::STREAM_VIEW_NONE, 5).error, v1::ERROR_INVALID);
   ASSERT_TRUE(SetView(v1::STREAM_VIEW_KEYS_ONLY, 5).ok());
@@ -60,7 +60,7 @@ TEST(StreamList, KeepsTheSettingsOfDeletedTablesWithinALimitOrForgetsTheirStream
 }
 
 TEST_F(TableStreams, AStreamOutlivesItsTableByADayAndSurvivesACheckpoint) {
-  FormAt(feature::kStreams.version);
+  FormAt(replay::kStreams.version);
   v1::AddTable added = Orders();
   added.mutable_schema()->mutable_stream()->set_view(v1::STREAM_VIEW_OLD_IMAGE);
   CreateActive(added);
@@ -95,7 +95,7 @@ TEST_F(TableStreams, TheListOfDisabledStreamsIsBounded) {
 }
 
 TEST_F(TableStreams, TheArchiveIsNotListed) {
-  FormAt(feature::kStreams.version);
+  FormAt(replay::kStreams.version);
   CreateActive();
   v1::UpdateTableRequest request;
   request.set_archive(true);
@@ -110,7 +110,7 @@ TEST_F(TableStreams, TheArchiveIsNotListed) {
 }
 
 TEST_F(TableStreams, AnOlderClusterRefusesThem) {
-  FormAt(feature::kIndexes.version);
+  FormAt(replay::kIndexes.version);
   CreateActive();
   EXPECT_NE(SetView(v1::STREAM_VIEW_KEYS_ONLY, 1).message.find("need cluster version 5"),
             std::string::npos);

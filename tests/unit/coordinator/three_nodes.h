@@ -25,7 +25,7 @@ inline void FormThreeNodes(Metadata& metadata, uint32_t cluster_version = 0) {
     command.mutable_register_node()->set_incarnation(1000 + node);
     command.mutable_register_node()->set_address(absl::StrCat("node-", node));
     if (cluster_version != 0)
-      *command.mutable_register_node()->mutable_versions() = VersionsMessage({});
+      *command.mutable_register_node()->mutable_versions() = VersionsMessage({.oldest = 1});
     ASSERT_EQ(metadata.Apply(command).id, node);
     first.add_nodes(node);
   }

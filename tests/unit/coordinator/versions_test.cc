@@ -191,10 +191,10 @@ TEST(ClusterVersion, AFreshClusterStartsAtTheNewestThatAllCanRun) {
   ASSERT_TRUE(AwaitLeader(fresh));
   EXPECT_EQ(VersionAt(fresh, fresh.Leader()), VersionRange().newest);
   CoordinatorWorld mixed(6, 3);
-  mixed.versions[2] = kOld;
+  mixed.versions[2] = {1, kClusterVersionOldest};
   for (uint64_t number = 1; number <= 3; ++number) mixed.Start(number);
   ASSERT_TRUE(AwaitLeader(mixed));
-  EXPECT_EQ(VersionAt(mixed, mixed.Leader()), 1u);
+  EXPECT_EQ(VersionAt(mixed, mixed.Leader()), kClusterVersionOldest);
 }
 
 TEST(ClusterVersion, NothingIsFormedOfCoordinatorsThatHaveNoVersionInCommon) {
@@ -207,17 +207,31 @@ TEST(ClusterVersion, NothingIsFormedOfCoordinatorsThatHaveNoVersionInCommon) {
   for (uint64_t number = 1; number <= 2; ++number) EXPECT_FALSE(world.machine(number).failed);
 }
 
-TEST(ClusterVersion, ABuildThatIsTooNewDoesNotLead) {
-  // Protects: it does not know any more what the cluster's version forbids.
-  CoordinatorWorld world(9, 1);
-  world.versions[1] = kOld;
-  world.Start(1);
+TEST(ClusterVersion, AnOlderClusterOpensOnlyWhenAllCoordinatorsAreNew) {
+  // Protects: an old coordinator that is down could return and lead.
+  CoordinatorWorld world(9, 3);
+  for (uint64_t number = 1; number <= 3; ++number) {
+    world.versions[number] = {1, 10};
+    world.Start(number);
+  }
   ASSERT_TRUE(AwaitLeader(world));
-  world.versions[1] = {2, 3};
+  world.RunFor(seconds(10));
+  world.versions.erase(1);
   Restart(world, 1);
-  EXPECT_TRUE(world.machine(1).failed);
-  EXPECT_THAT(std::string(world.machine(1).failure.message()),
-              HasSubstr("it has to be raised by an older build first"));
+  world.RunUntil([&] { return world.machine(1).failed; }, seconds(30));
+  EXPECT_THAT(std::string(world.machine(1).failure.message()), HasSubstr("--raise --to 11"));
+
+  world.versions.clear();
+  for (uint64_t number = 1; number <= 3; ++number) world.Kill(number);
+  for (uint64_t number = 1; number <= 2; ++number) world.Start(number);
+  world.RunFor(seconds(30));
+  ASSERT_TRUE(AwaitLeader(world));
+  EXPECT_THAT(RaiseBy(world, world.Leader()).message(), HasSubstr("coordinator 2 runs 1 to 10"));
+  EXPECT_EQ(VersionAt(world, world.Leader()), 10u);
+  world.Start(3);
+  world.RunFor(seconds(10));
+  for (uint64_t number = 1; number <= 3; ++number)
+    EXPECT_EQ(VersionAt(world, number), kClusterVersionOldest);
 }
 
 TEST(ClusterVersion, CoordinatorsAreUpgradedOneByOneAndAnOldOneDoesNotReturn) {

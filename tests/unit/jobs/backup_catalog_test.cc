@@ -101,7 +101,7 @@ class BackupCatalogTest : public testing::TestWithParam<int> {
   }
 
   static constexpr uint64_t kFormation = 7;
-  static constexpr Fence kFence = {1, true};
+  static constexpr Fence kFence = {1};
   const std::string id_ = BackupId(1000, 1);
   v1::Manifest manifest_;
   InterleavedStore store_;

@@ -31,34 +31,14 @@ class BackupFilesTest : public testing::Test {
     return BackupFiles(*store_, nullptr, {}).ReadManifest(id_, name).value().backup();
   }
 
-  static constexpr Fence kVolatile = {1, false};
   const std::string id_ = BackupId(1000, 1);
   SimulatedFileSystem disk_{1};
   std::unique_ptr<ObjectStore> store_ = NewDirectoryStore(disk_, "/backups");
 };
 
-TEST_F(BackupFilesTest, AnAvailableBackupIsNotSetBack) {
-  ASSERT_TRUE(Write(kVolatile, Backup::STATE_CREATING, 0).ok());
-  ASSERT_TRUE(Write(kVolatile, Backup::STATE_AVAILABLE, 2000).ok());
-  EXPECT_TRUE(absl::IsAborted(Write(kVolatile, Backup::STATE_CREATING, 0)));
-  EXPECT_TRUE(absl::IsAborted(Write(kVolatile, Backup::STATE_FAILED, 0)));
-  EXPECT_TRUE(absl::IsAborted(Write(kVolatile, Backup::STATE_AVAILABLE, 1999)));
-  EXPECT_EQ(Stored().state(), Backup::STATE_AVAILABLE);
-  EXPECT_EQ(Stored().latest_us(), 2000);
-}
-
-TEST_F(BackupFilesTest, TheLeaderReplacesAFailedOrDamagedManifest) {
-  ASSERT_TRUE(Write(kVolatile, Backup::STATE_FAILED, 0).ok());
-  ASSERT_TRUE(Write(kVolatile, Backup::STATE_AVAILABLE, 2000).ok());
-  ASSERT_TRUE(store_->Put(id_ + "/manifest", "damaged").ok());
-  ASSERT_TRUE(Write(kVolatile, Backup::STATE_AVAILABLE, 3000).ok());
-  EXPECT_EQ(Stored().latest_us(), 3000);
-}
-
 TEST_F(BackupFilesTest, TheManifestOfTheHighestFenceCountsWhicheverIsWrittenLast) {
-  ASSERT_TRUE(Write({17, true}, Backup::STATE_AVAILABLE, 3000).ok());
-  ASSERT_TRUE(Write({9, true}, Backup::STATE_CREATING, 0).ok());
-  ASSERT_TRUE(Write(kVolatile, Backup::STATE_AVAILABLE, 1000).ok());
+  ASSERT_TRUE(Write({17}, Backup::STATE_AVAILABLE, 3000).ok());
+  ASSERT_TRUE(Write({9}, Backup::STATE_CREATING, 0).ok());
   EXPECT_EQ(Stored().latest_us(), 3000);
   EXPECT_THAT(store_->List(id_ + "/manifests").value(),
               testing::ElementsAre("000000000009-0000000001", "000000000011-0000000001"));

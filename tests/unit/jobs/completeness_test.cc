@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/net/coordinator_calls.h"
-#include "common/process/features.h"
 #include "coordinator/auth/cluster_actions.h"
 #include "gmock/gmock.h"
 #include "google/protobuf/text_format.h"
@@ -51,7 +50,6 @@ TEST(ClusterBackupTest, EachKindOfJobRecordComesBackPausedOrIsDeclaredAsLeftOut)
       {"trigger/", Encoded(v1::StoredTrigger::descriptor(), "progress { shards {} }")},
       {"region/peer/", Encoded(v1::RegionPeer::descriptor(), "name: 'west'")}};
   jobs::ClusterView empty;
-  empty.cluster_version = feature::kRestoredRecords.version;
   empty.tables.emplace_back().mutable_schema()->mutable_stream()->set_view(
       v1::STREAM_VIEW_KEYS_ONLY);
   for (const jobs::RecordKind& kind : jobs::kRecordKinds) {

@@ -281,7 +281,7 @@ TEST_F(LeaseGateTest, WithoutAnEraNothingIsGranted) {
 TEST_F(LeaseGateTest, RevokingCallsEverythingBack) {
   Grant(1, "a", 0);
   Grant(2, "b", 0);
-  gate_.Revoke([](CacheSessionId) { return false; }, &sent_);
+  gate_.Revoke(&sent_);
   ASSERT_THAT(sent_, SizeIs(2));
   EXPECT_EQ(Grant(1, "c", 1).refusal, Refusal::kRevoking);
   EXPECT_EQ(gate_.Renew(1, At(1), At(1)).refusal, Refusal::kRevoking);
@@ -293,18 +293,16 @@ TEST_F(LeaseGateTest, RevokingCallsEverythingBack) {
   EXPECT_EQ(Grant(1, "c", 101).refusal, Refusal::kNone);
 }
 
-// Protects a transfer from one message for each grant, and an older client from one that it
-// ignores.
-TEST_F(LeaseGateTest, OneRevocationEndsAllGrantsOfASessionThatUnderstandsIt) {
+// Protects a transfer from one message for each grant.
+TEST_F(LeaseGateTest, OneRevocationEndsAllGrantsOfASession) {
   for (const CacheSessionId session : {1, 2, 3}) {
     Grant(session, "a", 0);
     Grant(session, "b", 0);
   }
-  gate_.Revoke([](CacheSessionId session) { return session != 1; }, &sent_);
-  ASSERT_THAT(sent_, SizeIs(4));
-  EXPECT_EQ(sent_[1].key, "b");
-  EXPECT_EQ(sent_[2].key, "");
-  for (int i = 0; i < 3; ++i) gate_.Acknowledged(sent_[i].session, sent_[i].number);
+  gate_.Revoke(&sent_);
+  ASSERT_THAT(sent_, SizeIs(3));
+  EXPECT_EQ(sent_[1].key, "");
+  for (int i = 0; i < 2; ++i) gate_.Acknowledged(sent_[i].session, sent_[i].number);
   EXPECT_FALSE(gate_.IsRevoked(At(1)));
   gate_.Resume();
   EXPECT_EQ(Grant(2, "c", 2).refusal, Refusal::kNone);
@@ -317,15 +315,13 @@ TEST_F(LeaseGateTest, OneRevocationEndsAllGrantsOfASessionThatUnderstandsIt) {
 }
 
 TEST_F(LeaseGateTest, OnlyLapsedHoldersAreEvictedTheOldestFirst) {
-  Grant(1, "a", 0);
   Grant(2, "a", 20);
   Grant(3, "a", 10);
   Grant(4, "a", 150);
-  const auto is_new = [](CacheSessionId session) { return session != 1; };
-  gate_.EvictLapsed(1, At(200), is_new, &sent_);
-  EXPECT_THAT(gate_.HoldersOf("a"), ElementsAre(1, 2, 4));
-  gate_.EvictLapsed(10, At(200), is_new, &sent_);
-  EXPECT_THAT(gate_.HoldersOf("a"), ElementsAre(1, 4));
+  gate_.EvictLapsed(1, At(200), &sent_);
+  EXPECT_THAT(gate_.HoldersOf("a"), ElementsAre(2, 4));
+  gate_.EvictLapsed(10, At(200), &sent_);
+  EXPECT_THAT(gate_.HoldersOf("a"), ElementsAre(4));
   EXPECT_THAT(sent_, SizeIs(2));
 }
 

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "model/codec/key_codec.h"
 #include "node/execution/reads.h"
 #include "node/service/cache_service.h"
@@ -21,28 +20,6 @@ using data::v1::Request;
 using data::v1::Response;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-// Protects builds that do not know eras: while the cluster's version does not say that all do, no
-// era enters the log and nothing is leased; from the raise on, it is.
-TEST(PartitionCacheTest, NothingIsLeasedBeforeTheClusterIsRaised) {
-  PartitionWorld world(71, 3);
-  for (uint64_t node = 1; node <= 3; ++node) {
-    world.node(node).registry->SetClusterVersion(feature::kCachedItems.version - 1);
-  }
-  world.CreatePartition(3);
-  const uint64_t leader = world.WaitForLeader();
-  Holder holder(world, leader);
-  for (int tries = 0; tries < 20; ++tries) {
-    EXPECT_EQ(holder.Fill("a").life_us(), 0u);
-    RunMaintained(world, milliseconds(100));
-  }
-  for (uint64_t node = 1; node <= 3; ++node) {
-    EXPECT_TRUE(world.PartitionOf(node)->eras().empty());
-  }
-  world.node(leader).registry->SetClusterVersion(feature::kCachedItems.version);
-  EXPECT_GT(holder.FillGranted("a").life_us(), 0u);
-  EXPECT_FALSE(world.PartitionOf(leader)->eras().empty());
-}
 
 // Protects writers from holders that want to hold nothing: a read for no grant is answered as
 // others are, where one could be had.
@@ -328,25 +305,6 @@ TEST(PartitionCacheTest, TheNextLeaderWaitsForGrantsOfTheLast) {
     EXPECT_LE(elected + held->took, death + kTerm + milliseconds(50));
     RunMaintained(world, seconds(1), first);
     EXPECT_TRUE(world.PartitionOf(second)->eras().empty());
-  }
-}
-
-// Protects grants during an upgrade: an older build may have had rounds that no voter tells of.
-TEST(PartitionCacheTest, BesideOlderBuildsTheNextLeaderWaitsFromItsElection) {
-  for (const uint32_t version : {feature::kCachedItems.version, feature::kQuietFailover.version}) {
-    PartitionWorld world(46, 3);
-    world.CreatePartition(3);
-    for (uint64_t node = 1; node <= 3; ++node)
-      world.node(node).registry->SetClusterVersion(version);
-    const uint64_t first = world.WaitForLeader();
-    Holder holder(world, first);
-    holder.FillGranted("a");
-    world.Kill(first);
-    const auto held = Send(world, world.WaitForLeader(), PutRequest(Json("a", 1)));
-    RunMaintained(world, kTerm - milliseconds(200), first);
-    EXPECT_EQ(held->response.has_value(), version == feature::kQuietFailover.version) << version;
-    RunMaintained(world, kTerm, first);
-    EXPECT_TRUE(held->ok());
   }
 }
 

@@ -38,7 +38,7 @@ class StoredTablesTest : public StoreTest {
     coordinator::v1::ReplicaReport report;
     report.set_partition(1);
     report.set_term(term);
-    AddStatistics(statistics_, registry_, report);
+    AddStatistics(statistics_, report);
     return report;
   }
 
@@ -87,15 +87,11 @@ TEST_F(StoredTablesTest, ReplicasShareDefinitionsAndKnowWhichTablesHaveKeys) {
 #endif
 }
 
-TEST_F(StoredTablesTest, ReportsListOnlyChangesOnceTheCoordinatorsUnderstandThat) {
+TEST_F(StoredTablesTest, ReportsListOnlyChanges) {
   registry_.Opened(1, nullptr, {});
   for (const uint64_t id : {1, 3}) ASSERT_TRUE(tables_.Apply(Live(id), batch_).ok());
   statistics_.SetSize(1, 3, /*items=*/4, /*bytes=*/40, /*counted_ms=*/10, /*is_current=*/true);
   statistics_.SetCounted(1, 20);
-  registry_.SetClusterVersion(8);
-  EXPECT_EQ(Report(1).statistics_size(), 2);
-  registry_.SetClusterVersion(9);
-  statistics_.ForgetReports();
   EXPECT_EQ(Report(1).statistics_size(), 1);
   EXPECT_EQ(Report(1).statistics_size(), 0);
   statistics_.Outdate(1, 3);

@@ -183,7 +183,6 @@ struct SentTransaction {
 
 absl::Status RunTransaction(const CallPtr& call, Actions actions,
                             TransactionResults write_results) {
-  RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   RETURN_IF_ERROR(CheckActionKeys(actions));
   const bool is_read = actions.front().request.has_get();
   data::v1::Request request;

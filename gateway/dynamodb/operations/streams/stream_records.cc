@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/json_writer.h"
 #include "dynamodb/stream_json.h"
@@ -47,10 +46,6 @@ absl::Status CheckTimestamp(const Call& call) {
   const bool is_at_time = call.request["ShardIteratorType"].text == "AT_TIMESTAMP";
   RETURN_IF_ERROR(CheckGivenIf(is_at_time, call.request, "Timestamp"));
   if (!is_at_time) return absl::OkStatus();
-  if (!HasFeature(call.backend.ClusterVersion(), feature::kClosingShards)) {
-    return ValidationError(
-        "AT_TIMESTAMP needs cluster version 10; run `ringctl cluster version --raise`");
-  }
   if (call.request["Timestamp"].number / 1000 > call.backend.NowMs() + kClockErrorMaxMs)
     return ValidationError("Timestamp must not be in the future");
   return absl::OkStatus();
@@ -173,7 +168,6 @@ void ProbeShard(const CallPtr& call, const ShardIterator& iterator, const FoundS
 }  // namespace
 
 absl::Status GetShardIterator(const CallPtr& call) {
-  RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   ShardIterator iterator;
   ASSIGN_OR_RETURN(iterator.stream, StreamName::FromArn(call->request["StreamArn"].text));
   ASSIGN_OR_RETURN(iterator.sequence, GivenSequence(call->request));
@@ -188,7 +182,6 @@ absl::Status GetShardIterator(const CallPtr& call) {
 }
 
 absl::Status GetRecords(const CallPtr& call) {
-  RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   ASSIGN_OR_RETURN(const ShardIterator iterator,
                    ShardIterator::Parse(call->request["ShardIterator"].text));
   if (iterator.issued_ms < call->backend.NowMs() - kIteratorLifetimeMs) {

@@ -10,9 +10,6 @@ namespace {
 
 using coordinator::v1::ShardStart;
 
-// Below cluster version 10, a shard is listed for this long after its split.
-constexpr int64_t kSplitShardListedMs = int64_t{48} * 3600 * 1000;
-
 // Multiplying by an odd number keeps the ids of a cluster's streams distinct.
 uint64_t TagOfStream(const client::ClusterMap& map, uint64_t stream) {
   return map.formation() ^ (stream * 0x9e3779b97f4a7c15);
@@ -45,8 +42,6 @@ std::vector<StreamShard> ShardsOfPartition(const client::ClusterMap& map,
                        : split->first_token() != first_token || split->last_table() < stream.id())
     return {};
   std::vector<StreamShard> shards;
-  if (heir->shards().empty())
-    shards.push_back({.name = {partition, first_token}, .partition = partition});
   for (const ShardStart& start : heir->shards()) {
     const bool is_after_disabling = start.index() != 0 && stream.shards_through_ms() != 0 &&
                                     start.time_ms() > stream.shards_through_ms();
@@ -70,16 +65,13 @@ std::vector<StreamShard> ShardsOfPartition(const client::ClusterMap& map,
 }  // namespace
 
 std::vector<StreamShard> ListStreamShards(const client::ClusterMap& map,
-                                          const coordinator::v1::Stream& stream, int64_t now_ms) {
-  const bool has_periods = map.routable() && !map.partitions().front()->shards().empty();
+                                          const coordinator::v1::Stream& stream) {
   std::vector<StreamShard> all;
   std::map<uint64_t, ShardName> newest;  // by partition
   for (const auto& [id, whole] : client::ShardsOfStream(map, stream.id())) {
     std::vector<StreamShard> shards = ShardsOfPartition(map, stream, id, whole.first_token);
     if (shards.empty()) continue;
     newest[id] = shards.back().name;
-    if (!has_periods && whole.split_ms != 0 && whole.split_ms < now_ms - kSplitShardListedMs)
-      continue;
     if (StreamShard& first = shards.front(); first.after == 0) {
       first.first_sequence = whole.first_sequence;
       if (newest.contains(whole.parent)) first.parent = newest.at(whole.parent);

@@ -23,9 +23,9 @@ struct StreamShard {
   std::optional<ShardName> parent = std::nullopt;  // if that is still listed
 };
 
-// Returns the listed shards by name. `now_ms` matters only below cluster version 10.
+// Returns the listed shards by name.
 std::vector<StreamShard> ListStreamShards(const client::ClusterMap& map,
-                                          const coordinator::v1::Stream& stream, int64_t now_ms);
+                                          const coordinator::v1::Stream& stream);
 
 // Returns one shard without looking at other partitions. If it is the first of its partition, it
 // therefore has neither `parent` nor `first_sequence`.

@@ -53,7 +53,6 @@ class StreamDescriber : public std::enable_shared_from_this<StreamDescriber> {
 
   void Start(const client::ClusterMap& map) {
     const client::MapTable* table = map.FindTable(stream_.table_id());
-    // Below cluster version 10 no stream is marked as established, so any update counts.
     is_changing_ = is_enabled() && !stream_.established() &&
                    (table == nullptr || table->description.updating() ||
                     table->description.state() != meta::TABLE_STATE_ACTIVE ||
@@ -77,7 +76,7 @@ class StreamDescriber : public std::enable_shared_from_this<StreamDescriber> {
     const Field& request = call_->request;
     const Field& filter = request["ShardFilter"];  // the only one selects the children of a shard
     const std::optional<ShardName> parent = ShardName::Parse(filter["ShardId"].text);
-    const std::vector<StreamShard> all = ListStreamShards(map, stream_, call_->backend.NowMs());
+    const std::vector<StreamShard> all = ListStreamShards(map, stream_);
     auto shard = std::ranges::partition_point(all, [&](const StreamShard& each) {
       return each.name.Text() <= request["ExclusiveStartShardId"].text;
     });
@@ -147,7 +146,6 @@ class StreamDescriber : public std::enable_shared_from_this<StreamDescriber> {
 }  // namespace
 
 absl::Status ListStreams(const CallPtr& call) {
-  RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   StreamName after;
   if (const Field& start = call->request["ExclusiveStartStreamArn"]) {
     ASSIGN_OR_RETURN(after, StreamName::FromArn(start.text));
@@ -167,7 +165,6 @@ absl::Status ListStreams(const CallPtr& call) {
 }
 
 absl::Status DescribeStream(const CallPtr& call) {
-  RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   ASSIGN_OR_RETURN(const StreamName name, StreamName::FromArn(call->request["StreamArn"].text));
   FindStream(call->backend, name, [call](absl::StatusOr<FoundStream> found) {
     if (!found.ok()) return call->reply(found.status());

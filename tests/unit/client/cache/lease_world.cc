@@ -139,7 +139,7 @@ void LeaseWorld::Transfer() {
     if (!IsNewest(node) || node.revoking) continue;
     node.revoking = true;
     std::vector<Invalidation> invalidations;
-    node.gate->Revoke([](CacheSessionId) { return false; }, &invalidations);
+    node.gate->Revoke(&invalidations);
     Send(index, std::move(invalidations));
   }
 }
@@ -279,7 +279,12 @@ void LeaseWorld::Deliver(int index, int node) {
     std::shared_ptr<client::GrantDeadline>& deadline = lane.deadlines[message.term];
     if (deadline == nullptr) deadline = std::make_shared<client::GrantDeadline>();
     if (message.invalidation != 0) {
-      client.cache->Erase(message.key, deadline.get());
+      if (message.key.empty()) {
+        client.cache->Revoke(*deadline);
+        lane.deadlines.erase(message.term);
+      } else {
+        client.cache->Erase(message.key, deadline.get());
+      }
       for (Node& each : nodes_) {
         if (each.gate.has_value() && each.term == message.term) {
           each.gate->Acknowledged(message.session, message.invalidation);
