@@ -31,6 +31,13 @@ void CollectAdmission(const Admission& admission, MetricSink& sink) {
              static_cast<double>(admission.requests()));
   sink.Gauge("ringleader_admission_waiting_bytes", "Bytes of those requests.",
              static_cast<double>(admission.bytes()));
+  for (size_t i = 0; i < std::size(Admission::kBlockedNames); ++i) {
+    sink.Gauge("ringleader_blocked_requests",
+               "Admitted requests that wait for room in the log (queue), for cache holders "
+               "(lease), or for a transaction (lock).",
+               static_cast<double>(admission.blocked(i)),
+               {{"reason", Admission::kBlockedNames[i]}});
+  }
   for (size_t i = 0; i < std::size(Admission::kRefusalNames); ++i) {
     sink.Counter("ringleader_admission_refused_total",
                  "Requests refused because too much waits (partition, node) or the log's disk "

@@ -111,8 +111,6 @@ void PartitionLeader::End(const data::v1::Response& why, const data::v1::Respons
     context_.place.background->statistics.Clear(context_.group);
   index_invalidations_.Acknowledge(/*all=*/true);
   blocked_.Drop(why);
-  locks_.Drop(why);
-  reservations_.Drop(why);
   home_.End(why);
   Finish(pipeline_.TakeBuilding(), &why);
   replies_.Drop(0, why);
@@ -258,7 +256,7 @@ bool PartitionLeader::WaitForLock(WaitingRequest& waiting, Evaluation& evaluatio
     return false;
   }
   RARE_BRANCH("transaction: a write waits for a lock");
-  locks_.Wait(evaluation.key(), std::move(waiting));
+  locks_.Wait(evaluation.key(), std::move(waiting), /*shares=*/false);
   return true;
 }
 

@@ -4,9 +4,9 @@
 //   it was sent before      RepeatedWrites, which gives it the earlier outcome
 //   it changes something    WritePipeline, until its entry is applied
 //   it changes nothing      PendingReplies; or WritePipeline if it needs a record
-//   a cache holds its key   BlockedWrites, until CacheLeases has invalidated the copies
-//   its item is locked      ItemLocks, until the transaction releases it
-//   its key is reserved     KeyReservations, until an older Redis transaction has committed
+//   a cache holds its key   WaiterTable, until CacheLeases has invalidated the copies
+//   its item is locked      WaiterTable, until the transaction releases it in ItemLocks
+//   its key is reserved     WaiterTable, until the older Redis transaction has committed
 //
 // It passes transactions and their steps to TransactionHome and TransactionParticipant, and runs
 // the leader's BackgroundTasks.

@@ -24,6 +24,7 @@
 #include "node/partition/state/range_hasher.h"
 #include "node/partition/state/replica_integrity.h"
 #include "node/partition/state/usage_meter.h"
+#include "node/partition/state/waiter_table.h"
 #include "replication/state_machine.h"
 
 namespace ringleader {
@@ -140,6 +141,7 @@ class Partition : public replication::StateMachine {
   const replication::GroupId group_;
   PartitionState state_;
   AdmittedRequests requests_;
+  WaiterTable waiters_{place_, requests_};
   const ReplicaContext context_;
   RangeHasher hasher_;
   UsageMeter usage_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/env/executor.h"
 #include "common/probes/mutants.h"
@@ -59,10 +60,7 @@ ReadQueue::~ReadQueue() {
   *self_ = nullptr;
   if (queue_ != nullptr) queue_->Drop(*this, ClosedBeforeRead());
   for (auto& [index, read] : reads_) context_.requests.AnswerWaiting(read, ClosedBeforeRead());
-  for (auto& [age, reserving] : reserving_)
-    context_.requests.AnswerWaiting(reserving.read, ClosedBeforeRead());
-  for (LockedRead& locked : locked_)
-    context_.requests.AnswerWaiting(locked.read, ClosedBeforeRead());
+  context_.waiters.DropReads(ClosedBeforeRead());
 }
 
 void ReadQueue::Execute(const ReplicaPointer& replica, bool leads,
@@ -178,9 +176,10 @@ bool ReadQueue::WaitForLocks(WaitingRequest& read) {
   if (!IsLocked(locked)) return false;
   RARE_BRANCH("transaction: a read waits for a lock");
   read.locked_out = context_.Now();
-  read.Enter(RequestStages::kLock, context_.Now());
-  locked.read = std::move(read);
-  locked_.push_back(std::move(locked));
+  const Duration limit = locked.gives_up ? kStreamLockWait : Duration::max();
+  context_.waiters.Wait(
+      WaitReason::kReadLock, "",
+      {std::move(read), limit, [this, locks = std::move(locked)] { return IsLocked(locks); }});
   return true;
 }
 
@@ -207,41 +206,29 @@ bool ReadQueue::Reserve(WaitingRequest& read) {
   }
   reservations->Renew(age);
   if (step != data::v1::RESERVING_TAKE || reservations->Take(age, plan.keys)) return false;
-  read.Enter(RequestStages::kLock, context_.Now());
-  reserving_.emplace(age, ReservingRead{std::move(read), std::move(plan.keys)});
+  const auto is_blocked = [this, age, keys = std::move(plan.keys)] {
+    KeyReservations* const current = reservations_();
+    return current != nullptr && !current->Take(age, keys);
+  };
+  const Duration limit = reservations->WaitLeft(read.pending);
+  const std::string order = absl::StrCat(
+      absl::Hex(static_cast<uint64_t>(age.first) ^ uint64_t{1} << 63, absl::kZeroPad16),
+      absl::Hex(age.second, absl::kZeroPad16));
+  context_.waiters.Wait(WaitReason::kReadReservation, order, {std::move(read), limit, is_blocked});
   return true;
 }
 
 void ReadQueue::ReleaseReserving() {
-  if (reserving_.empty()) return;
-  KeyReservations* const reservations = reservations_();
-  for (auto& [age, reserving] : std::exchange(reserving_, {})) {
-    if (reservations == nullptr || reservations->Take(age, reserving.keys)) {
-      reads_.emplace(context_.state.applied_index(), std::move(reserving.read));
-    } else if (reservations->HasWaitedTooLong(reserving.read.pending)) {
-      context_.requests.AnswerWaiting(reserving.read, TransactionConflict());
-    } else {
-      reserving_.emplace(age, std::move(reserving));
-    }
+  for (BlockedRequest& ended : context_.waiters.Expire(WaitReason::kReadReservation)) {
+    ended.has_given_up ? Refuse(ended.request, TransactionConflict())
+                       : Submit(std::move(ended.request));
   }
-  ReleaseReads();
 }
 
 void ReadQueue::ReleaseLocked() {
   ReleaseReserving();
-  if (locked_.empty()) return;
-  for (LockedRead& locked : std::exchange(locked_, {})) {
-    const bool has_given_up =
-        locked.gives_up && WaiterElapsed(locked.read.locked_out.value_or(Instant()),
-                                         context_.Now()) >= kStreamLockWait;
-    if (IsLocked(locked) && !has_given_up &&
-        !context_.requests.IsPastItsTime(locked.read.pending)) {
-      locked_.push_back(std::move(locked));
-    } else {
-      reads_.emplace(locked.through, std::move(locked.read));
-    }
-  }
-  ReleaseReads();
+  for (BlockedRequest& ended : context_.waiters.Expire(WaitReason::kReadLock))
+    Submit(std::move(ended.request));
 }
 
 absl::StatusOr<data::v1::Response> ReadQueue::Serve(data::v1::Request& request) {

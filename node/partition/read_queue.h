@@ -48,15 +48,9 @@ class ReadQueue final : public FairQueue::Source {
 
  private:
   struct LockedRead {
-    WaitingRequest read;
     std::vector<model::KeyRange> keys;
     replication::Index through = 0;  // later locks do not delay the read
     bool gives_up = false;           // it is served after a short wait, even if the locks remain
-  };
-
-  struct ReservingRead {
-    WaitingRequest read;
-    std::vector<std::string> keys;
   };
 
   void ReadByQuorum(const ReplicaPointer& replica, std::vector<WaitingRequest> linearizable);
@@ -87,9 +81,7 @@ class ReadQueue final : public FairQueue::Source {
   const std::function<KeyReservations*()> reservations_;
   const std::shared_ptr<ReadQueue*> self_;  // callbacks find null after destruction
   std::multimap<replication::Index, WaitingRequest> reads_;  // by the index that they wait for
-  std::vector<LockedRead> locked_;
-  std::multimap<KeyReservations::Age, ReservingRead> reserving_;
-  FairQueue* queue_ = nullptr;  // null before the first read
+  FairQueue* queue_ = nullptr;                               // null before the first read
   VectorSearches searches_{context_};
 };
 

@@ -84,6 +84,12 @@ class Admission {
   void CountRefused(Refusal why) { refused_[static_cast<size_t>(why)].Add(); }
   const StripedCounter& refused(size_t why) const { return refused_[why]; }
 
+  // Counts the requests in the partitions' WaiterTables, by the first values of
+  // RequestStages::Stage.
+  static constexpr const char* kBlockedNames[] = {"queue", "lease", "lock"};
+  void CountBlocked(size_t stage, int change) { blocked_[stage] += change; }
+  int64_t blocked(size_t stage) const { return blocked_[stage]; }
+
   uint64_t requests() const { return requests_; }
   uint64_t bytes() const { return bytes_; }
   const AdmissionOptions& options() const { return options_; }
@@ -96,6 +102,7 @@ class Admission {
   std::atomic<Duration> sync_time_{Duration(0)};
   std::atomic<bool> has_reserve_{false};
   std::atomic<int> without_space_{0};
+  std::array<std::atomic<int64_t>, std::size(kBlockedNames)> blocked_{};
   std::array<StripedCounter, std::size(kRefusalNames)> refused_;
 };
 

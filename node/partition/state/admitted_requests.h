@@ -20,6 +20,8 @@
 
 namespace ringleader {
 
+class WaiterTable;
+
 using SessionSequence = std::pair<uint64_t, uint64_t>;
 
 // A caller that waits for a response, and the bytes that admission counted for it.
@@ -37,13 +39,10 @@ struct Waiter {
 struct WaitingRequest {
   PendingRequest pending;
   uint64_t bytes = 0;
-  std::vector<Waiter> copies = {};     // further attempts of the same write
-  std::optional<Instant> parked = {};  // when it began to wait for cache holders
-  bool by_failover = false;            // those holders got their leases from an earlier leader
-  bool is_expiry = false;              // valid only under exactly the schema version that it names
+  std::vector<Waiter> copies = {};  // further attempts of the same write
+  bool is_expiry = false;           // valid only under exactly the schema version that it names
   std::optional<Instant> locked_out = {};  // when it began to wait for a transaction's lock
   bool waits_briefly = false;              // a transaction waits for less time than a write
-  bool waits_to_share = false;             // it only checks the item that it waits for
   // A step whose transaction holds locks elsewhere waits only briefly for cache holders.
   enum class LeaseWait : uint8_t { kFull, kBrief, kOver };
   LeaseWait lease_wait = LeaseWait::kFull;
@@ -123,6 +122,7 @@ struct ReplicaContext {
   replication::GroupId group = 0;
   PartitionState& state;
   AdmittedRequests& requests;
+  WaiterTable& waiters;
 
   Instant Now() const { return place.store.clock.Now(); }
   // Return the bounds of the time of day (checked_time.h). Both fall back on the node's own clock.

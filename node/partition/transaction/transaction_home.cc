@@ -58,9 +58,9 @@ data::v1::Response AttemptFailed(const data::v1::Response& cause) {
 void TransactionHome::Execute(WaitingRequest waiting) {
   data::v1::Request& request = waiting.pending.request;
   std::string transaction = TransactionId(request);
-  if (const auto attempt = attempts_.find(transaction); attempt != attempts_.end()) {
+  if (attempts_.contains(transaction)) {
     RARE_BRANCH("transaction: a request waits for a running attempt");
-    return running_.at(attempt->second).followers.push_back(std::move(waiting));
+    return context_.waiters.Wait(WaitReason::kAttempt, transaction, {std::move(waiting)});
   }
   const TransactionPlan plan = PlanTransaction(request, [this](const data::v1::Request& action) {
     data::v1::Response error;
@@ -158,7 +158,7 @@ void TransactionHome::Start(Running running) {
   running.commit.set_kind(node::v1::TransactionStep::KIND_COMMIT);
   running.commit.set_attempt(attempt);
   *running.commit.mutable_keys() = running.prepare.keys();
-  attempts_[running.transaction] = attempt;
+  attempts_.insert(running.transaction);
   running_.emplace(attempt, std::move(running));
   PrepareNext(attempt);
 }
@@ -388,7 +388,7 @@ void TransactionHome::Conclude(const std::string& attempt) {
   } else {
     context_.requests.AnswerWaiting(running.waiting, std::move(running.response));
   }
-  for (WaitingRequest& follower : running.followers) leader_.blocked.Resume(std::move(follower));
+  leader_.blocked.Wake(WaitReason::kAttempt, running.transaction);
 }
 
 void TransactionHome::Resolve(WaitingRequest waiting, const std::string& attempt) {
@@ -438,8 +438,6 @@ void TransactionHome::End(const data::v1::Response& why) {
                                "leadership ended before the outcome was known");
     }
     context_.requests.AnswerWaiting(running.waiting, std::move(response));
-    for (WaitingRequest& follower : running.followers)
-      context_.requests.AnswerWaiting(follower, why);
   }
 }
 

@@ -54,7 +54,7 @@ class TransactionHome {
     Instant began = {};
     node::v1::TransactionStep prepare = {};     // of all actions
     std::map<std::string, int> contended = {};  // the places of the keys that attempts found locked
-    // The rest but `followers` belongs to the current attempt.
+    // The rest belongs to the current attempt.
     size_t awaited = 0;         // how many contended keys it has asked for
     bool is_tentative = false;  // another attempt follows if it meets further locks
     std::vector<data::v1::Response> answers = {};
@@ -62,7 +62,6 @@ class TransactionHome {
     Phase phase = Phase::kPreparing;
     Instant committed = {};
     data::v1::Response response = {};
-    std::vector<WaitingRequest> followers = {};
   };
 
   // Returns true, and takes `waiting`, if the request token was used in the last ten minutes.
@@ -87,10 +86,10 @@ class TransactionHome {
   const ReplicaContext context_;
   TransactionParticipant& participant_;
   uint64_t last_attempt_ = 0;
-  std::map<std::string, Running> running_;       // by attempt
-  std::map<std::string, std::string> attempts_;  // by transaction
-  std::set<std::string> committing_;             // attempts whose COMMIT step is under way
-  std::vector<std::string> finished_;            // attempts whose record can be deleted
+  std::map<std::string, Running> running_;  // by attempt
+  std::set<std::string> attempts_;          // the transactions that have a running one
+  std::set<std::string> committing_;        // attempts whose COMMIT step is under way
+  std::vector<std::string> finished_;       // attempts whose record can be deleted
   Instant first_finished_;
 };
 

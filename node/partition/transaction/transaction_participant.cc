@@ -267,7 +267,6 @@ bool TransactionParticipant::AwaitLock(WaitingRequest& waiting, const std::strin
   const std::optional<HeldLock> lock = FindConflict(key, shares, &seen);
   if (!lock.has_value() || lock->transaction == transaction) return false;
   waiting.waits_briefly = true;
-  waiting.waits_to_share = shares;
   if (!is_ordered || leader_.locks.HasWaitedTooLong(waiting)) {
     const auto known = watched_.find(lock->attempt);
     if (known != watched_.end() && known->second.uncommitted.has_value() &&
@@ -279,7 +278,7 @@ bool TransactionParticipant::AwaitLock(WaitingRequest& waiting, const std::strin
     watched_.at(lock->attempt).awaited_keys.insert(key);
   }
   RARE_BRANCH("transaction: it waits for another's lock");
-  leader_.locks.Wait(key, std::move(waiting));
+  leader_.locks.Wait(key, std::move(waiting), shares);
   return true;
 }
 
@@ -295,10 +294,9 @@ bool TransactionParticipant::AwaitWriter(WaitingRequest& waiting, const Transact
       continue;
     }
     waiting.waits_briefly = !step.waits();
-    waiting.waits_to_share = true;
     if (leader_.locks.HasWaitedTooLong(waiting)) return false;
     RARE_BRANCH("transaction: a check waits behind a writer");
-    leader_.locks.Wait(key, std::move(waiting));
+    leader_.locks.Wait(key, std::move(waiting), /*shares=*/true);
     return true;
   }
   return false;
@@ -307,7 +305,7 @@ bool TransactionParticipant::AwaitWriter(WaitingRequest& waiting, const Transact
 bool TransactionParticipant::AwaitReservation(WaitingRequest& waiting, const std::string& key,
                                               const data::v1::Request& action) {
   if (!leader_.reservations.Blocks(key, action, waiting.pending)) return false;
-  if (leader_.reservations.HasWaitedTooLong(waiting.pending)) {
+  if (leader_.reservations.WaitLeft(waiting.pending) <= Duration(0)) {
     leader_.dispatch(std::move(waiting), Rejection(TransactionConflict()), 0);
   } else {
     leader_.reservations.Wait(key, std::move(waiting));
@@ -316,8 +314,8 @@ bool TransactionParticipant::AwaitReservation(WaitingRequest& waiting, const std
 }
 
 void TransactionParticipant::ResumeUnreserved() {
-  for (WaitingRequest& waiting : leader_.reservations.TakeDue())
-    leader_.blocked.Resume(std::move(waiting));
+  leader_.reservations.Maintain();
+  leader_.blocked.ResumeExpired(WaitReason::kReservation);
 }
 
 // The attempt may hold locks elsewhere, so it cannot wait. ITEM_CHANGED keeps its home from
@@ -355,8 +353,7 @@ void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionSt
   if (!evaluated.ok()) return Fail(waiting, evaluated.status());
   if (evaluated->earlier_lock.has_value() && !leader_.locks.HasWaitedTooLong(waiting)) {
     RARE_BRANCH("transaction: it meets its own earlier attempt");
-    waiting.waits_to_share = false;
-    leader_.locks.Wait(evaluated->earlier_lock->first, std::move(waiting));
+    leader_.locks.Wait(evaluated->earlier_lock->first, std::move(waiting), /*shares=*/false);
     return Resolve(evaluated->earlier_lock->second.attempt);
   }
   if (evaluated->rejection.has_value()) {
@@ -475,8 +472,7 @@ void TransactionParticipant::Finish(WaitingRequest waiting, const TransactionSte
   }
   for (const std::string* key : released) {
     if (leader_.locks.Find(*key, &seen_batch).has_value()) continue;
-    for (WaitingRequest& write : leader_.locks.TakeWaiting(*key))
-      leader_.blocked.Resume(std::move(write));
+    leader_.blocked.Wake(WaitReason::kLock, *key);
   }
 }
 
@@ -489,8 +485,9 @@ bool TransactionParticipant::MayEndTable(uint64_t table) {
 
 void TransactionParticipant::Maintain() {
   ResumeUnreserved();
-  for (WaitingRequest& waiting : leader_.locks.TakeDue())
-    leader_.blocked.Resume(std::move(waiting));
+  leader_.locks.Maintain();
+  leader_.blocked.ResumeExpired(WaitReason::kLock);
+  leader_.blocked.ResumeExpired(WaitReason::kAttempt);
   const TransactionState& transactions = context_.state.transactions();
   if (transactions.lock_count() == 0 && watched_.empty()) return;
   const Instant now = context_.Now();
@@ -535,10 +532,8 @@ void TransactionParticipant::Resolved(const std::string& attempt, const Instant&
   watched->second.is_asking = false;
   if (!answer.found() || answer.replayed()) return;
   watched->second.uncommitted = asked;
-  for (const std::string& key : std::exchange(watched->second.awaited_keys, {})) {
-    for (WaitingRequest& waiting : leader_.locks.TakeWaiting(key))
-      leader_.blocked.Resume(std::move(waiting));
-  }
+  for (const std::string& key : std::exchange(watched->second.awaited_keys, {}))
+    leader_.blocked.Wake(WaitReason::kLock, key);
 }
 
 void TransactionParticipant::Abort(const std::string& attempt) {

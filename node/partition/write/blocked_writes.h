@@ -1,4 +1,5 @@
-// BlockedWrites holds the writes of one term that wait unevaluated.
+// BlockedWrites decides when the unevaluated writes of one term, which wait in the WaiterTable, are
+// executed.
 //
 // A client's new write waits in the applier's FairQueue, until it has its turn and the pipeline
 // takes it. Any other write is deferred while the pipeline takes no more, and goes first. A write
@@ -10,7 +11,6 @@
 #define RINGLEADER_NODE_PARTITION_WRITE_BLOCKED_WRITES_H_
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -18,6 +18,7 @@
 
 #include "node/lease/lease_gate.h"
 #include "node/partition/queue/table_queues.h"
+#include "node/partition/state/waiter_table.h"
 #include "node/partition/write/write_pipeline.h"
 
 namespace ringleader {
@@ -42,9 +43,14 @@ class BlockedWrites final : public FairQueue::Source {
 
   // Executes a new write, now or later.
   void Submit(const ReplicaPointer& replica, WaitingRequest waiting);
-  void Defer(WaitingRequest waiting) { deferred_.push_back(std::move(waiting)); }
+  void Defer(WaitingRequest waiting) {
+    context_.waiters.Wait(WaitReason::kPipeline, "", {std::move(waiting)});
+  }
   // Executes a write that has waited elsewhere, or defers it if the pipeline takes no more.
   void Resume(WaitingRequest waiting);
+  // Resume the writes that wait for this reason: those of a key, or those whose wait has ended.
+  void Wake(WaitReason reason, const std::string& key);
+  void ResumeExpired(WaitReason reason);
   // Executes deferred writes while the pipeline takes them.
   void ExecuteDeferred();
 
@@ -74,8 +80,8 @@ class BlockedWrites final : public FairQueue::Source {
 
   void ArmOpening(const ReplicaPointer& replica);
   void EndBriefWaits(const std::string& key);
-  void NoteHolder(WaitingRequest& waiting, CacheSessionId holder, Duration waited);
-  void ExecuteParked(WaitingRequest waiting, const Instant& now, CacheSessionId holder);
+  void NoteHolder(BlockedRequest& parked, CacheSessionId holder, Duration waited);
+  void ExecuteParked(BlockedRequest parked, const Instant& now, CacheSessionId holder);
   void ExecuteUnlessOver(WaitingRequest waiting);
 
   const ReplicaContext context_;
@@ -86,11 +92,8 @@ class BlockedWrites final : public FairQueue::Source {
   const std::function<void()> flush_;
   const std::shared_ptr<BlockedWrites*> self_;  // timers find null after the term
 
-  FairQueue* queue_ = nullptr;  // null before the first write
-  std::deque<WaitingRequest> deferred_;
-  std::map<std::string, std::deque<WaitingRequest>> parked_;  // by key
-  std::map<SessionSequence, std::string> parked_attempts_;    // the key that each waits for
-  uint64_t parked_bytes_ = 0;
+  FairQueue* queue_ = nullptr;                              // null before the first write
+  std::map<SessionSequence, std::string> parked_attempts_;  // the key that each waits for
   bool opening_armed_ = false;
   bool opens_when_applied_ = false;
 };

@@ -84,57 +84,34 @@ std::shared_ptr<void> ItemLocks::Reserve(std::vector<std::string> keys) {
           }};
 }
 
-void ItemLocks::Wait(const std::string& key, WaitingRequest waiting) {
+// A lock disappears without a release if the log refuses its batch.
+void ItemLocks::Wait(const std::string& key, WaitingRequest waiting, bool shares) {
   if (!waiting.locked_out.has_value()) waiting.locked_out = context_.Now();
-  waiting.Enter(RequestStages::kLock, context_.Now());
-  waiting_[key].push_back(std::move(waiting));
+  const auto is_blocked = [this, key, shares] {
+    uint64_t seen = 0;
+    const std::optional<HeldLock> lock = Find(key, &seen);
+    return lock.has_value() && (!lock->is_shared || !shares || HasWaitingWriter(key));
+  };
+  const Duration limit = WaitLeft(waiting);
+  context_.waiters.Wait(WaitReason::kLock, key, {std::move(waiting), limit, is_blocked, shares});
 }
 
 bool ItemLocks::HasWaitingWriter(const std::string& key) const {
-  const auto waiting = waiting_.find(key);
-  return waiting != waiting_.end() &&
-         !std::ranges::all_of(waiting->second, &WaitingRequest::waits_to_share);
+  const WaiterTable::Queue* const waiting = context_.waiters.Find(WaitReason::kLock, key);
+  return waiting != nullptr && !std::ranges::all_of(*waiting, &BlockedRequest::shares);
 }
 
-std::deque<WaitingRequest> ItemLocks::TakeWaiting(const std::string& key) {
-  auto waiting = waiting_.extract(key);
-  return waiting.empty() ? std::deque<WaitingRequest>() : std::move(waiting.mapped());
-}
-
-bool ItemLocks::HasWaitedTooLong(const WaitingRequest& waiting) const {
+Duration ItemLocks::WaitLeft(const WaitingRequest& waiting) const {
+  if (!waiting.locked_out.has_value()) return Duration::max();
   const auto& options = context_.place.options;
-  return waiting.locked_out.has_value() &&
-         WaiterElapsed(*waiting.locked_out, context_.Now()) >=
-             (waiting.waits_briefly ? options.brief_lock_wait : options.lock_wait);
+  return (waiting.waits_briefly ? options.brief_lock_wait : options.lock_wait) -
+         WaiterElapsed(*waiting.locked_out, context_.Now());
 }
 
-// A lock disappears without a release if the log refuses its batch.
-std::vector<WaitingRequest> ItemLocks::TakeDue() {
+void ItemLocks::Maintain() {
   std::erase_if(sharing_, [this](const TransactionState::ItemAndAttempt& name) {
     return !pipeline_.IsPending(SharedLockKey(name.first, name.second));
   });
-  std::vector<WaitingRequest> due;
-  for (auto& [key, writes] : std::exchange(waiting_, {})) {
-    uint64_t seen = 0;
-    const std::optional<HeldLock> lock = Find(key, &seen);
-    for (WaitingRequest& waiting : writes) {
-      const bool is_blocked = lock.has_value() && (!lock->is_shared || !waiting.waits_to_share ||
-                                                   HasWaitingWriter(key));
-      if (is_blocked && !HasWaitedTooLong(waiting) &&
-          !context_.requests.IsPastItsTime(waiting.pending)) {
-        waiting_[key].push_back(std::move(waiting));
-      } else {
-        due.push_back(std::move(waiting));
-      }
-    }
-  }
-  return due;
-}
-
-void ItemLocks::Drop(const data::v1::Response& why) {
-  for (auto& [key, writes] : std::exchange(waiting_, {})) {
-    for (WaitingRequest& waiting : writes) context_.requests.AnswerWaiting(waiting, why);
-  }
 }
 
 }  // namespace ringleader

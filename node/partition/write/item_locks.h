@@ -1,6 +1,6 @@
 // ItemLocks is a leader's view of the transaction locks of its partition: the applied ones, changed
-// by those in unapplied batches. It also holds the writes that wait for a lock, and the keys that a
-// write has reserved while it waits for cache leases to end.
+// by those in unapplied batches. It also holds the keys that a write has reserved while it waits
+// for cache leases to end.
 //
 // An item has one exclusive lock, or any number of shared ones.
 //
@@ -9,7 +9,6 @@
 #define RINGLEADER_NODE_PARTITION_WRITE_ITEM_LOCKS_H_
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -17,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "node/partition/state/waiter_table.h"
 #include "node/partition/write/write_pipeline.h"
 
 namespace ringleader {
@@ -51,20 +51,22 @@ class ItemLocks {
   // Forbids leases on `keys` and their collections for as long as the returned object lives.
   std::shared_ptr<void> Reserve(std::vector<std::string> keys);
 
-  void Wait(const std::string& key, WaitingRequest waiting);
+  // Puts a write into the WaiterTable until the lock on `key` is gone. With `shares`, it only
+  // checks
+  // the item.
+  void Wait(const std::string& key, WaitingRequest waiting, bool shares);
   // Returns true if a request that needs the item for itself waits for it.
   bool HasWaitingWriter(const std::string& key) const;
-  // Removes and returns the writes that wait for `key`, in the order of their arrival.
-  std::deque<WaitingRequest> TakeWaiting(const std::string& key);
-  // Removes and returns the writes whose lock is gone or whose time is over.
-  std::vector<WaitingRequest> TakeDue();
-  bool HasWaitedTooLong(const WaitingRequest& waiting) const;
-  // Answers all waiting writes with `why`.
-  void Drop(const data::v1::Response& why);
+  bool HasWaitedTooLong(const WaitingRequest& waiting) const {
+    return WaitLeft(waiting) <= Duration(0);
+  }
+  // Forgets the shared locks that are applied, or whose batch the log has refused.
+  void Maintain();
 
  private:
   using Reserved = std::map<std::string, int>;
 
+  Duration WaitLeft(const WaitingRequest& waiting) const;
   // Returns the lock under `record_key` after the unapplied batches. `applied` may be null.
   std::optional<HeldLock> Current(const std::string& record_key, const HeldLock* applied,
                                   uint64_t* seen) const;
@@ -74,11 +76,10 @@ class ItemLocks {
   const ReplicaContext context_;
   const WritePipeline& pipeline_;
   uint64_t last_batch_ = 0;
-  // Includes every shared lock that is not applied yet. TakeDue removes the others.
+  // Includes every shared lock that is not applied yet. Maintain removes the others.
   std::set<TransactionState::ItemAndAttempt> sharing_;
   const std::shared_ptr<Reserved> reserved_ =
-      std::make_shared<Reserved>();                            // requests may outlive the term
-  std::map<std::string, std::deque<WaitingRequest>> waiting_;  // bounded by admission
+      std::make_shared<Reserved>();  // requests may outlive the term
 };
 
 }  // namespace ringleader

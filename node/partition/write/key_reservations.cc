@@ -44,7 +44,8 @@ void KeyReservations::Renew(const Age& age) {
 void KeyReservations::Forget(const std::string& key) {
   bytes_ -= ReservedBytesOf(key);
   ages_.erase(key);
-  if (!waiting_.empty() && !std::exchange(has_announced_, true)) on_release_();
+  if (context_.waiters.Has(WaitReason::kReservation) && !std::exchange(has_announced_, true))
+    on_release_();
 }
 
 void KeyReservations::Release(const Age& age) {
@@ -66,38 +67,26 @@ bool KeyReservations::Blocks(const std::string& key, const data::v1::Request& ac
   return WaiterElapsed(pending.received, holders_.at(held->second).since) <= Duration(0);
 }
 
-bool KeyReservations::HasWaitedTooLong(const PendingRequest& pending) const {
-  return WaiterElapsed(pending.received, context_.Now()) >= kReservationWaitMax;
+Duration KeyReservations::WaitLeft(const PendingRequest& pending) const {
+  return kReservationWaitMax - WaiterElapsed(pending.received, context_.Now());
 }
 
 void KeyReservations::Wait(const std::string& key, WaitingRequest waiting) {
-  waiting.Enter(RequestStages::kLock, context_.Now());
-  waiting_.push_back({key, ages_.at(key), std::move(waiting)});
+  const auto is_blocked = [this, key, holder = ages_.at(key)] {
+    const auto held = ages_.find(key);
+    return held != ages_.end() && held->second == holder;
+  };
+  const Duration limit = WaitLeft(waiting.pending);
+  context_.waiters.Wait(WaitReason::kReservation, key, {std::move(waiting), limit, is_blocked});
 }
 
-std::vector<WaitingRequest> KeyReservations::TakeDue() {
+void KeyReservations::Maintain() {
   std::vector<Age> lapsed;
   for (const auto& [age, holder] : holders_) {
     if (WaiterElapsed(holder.renewed, context_.Now()) >= kReservationLife) lapsed.push_back(age);
   }
   for (const Age& age : lapsed) Release(age);
   has_announced_ = false;
-  std::vector<WaitingRequest> due;
-  for (WaitingWrite& write : std::exchange(waiting_, {})) {
-    const auto held = ages_.find(write.key);
-    if (held != ages_.end() && held->second == write.holder &&
-        !HasWaitedTooLong(write.request.pending)) {
-      waiting_.push_back(std::move(write));
-    } else {
-      due.push_back(std::move(write.request));
-    }
-  }
-  return due;
-}
-
-void KeyReservations::Drop(const data::v1::Response& why) {
-  for (WaitingWrite& write : std::exchange(waiting_, {}))
-    context_.requests.AnswerWaiting(write.request, why);
 }
 
 }  // namespace ringleader

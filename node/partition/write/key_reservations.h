@@ -29,7 +29,7 @@ class KeyReservations {
     return {priority.began_ms(), priority.owner()};
   }
 
-  // `on_release` must arrange a later call of TakeDue.
+  // `on_release` must arrange a later call of Maintain, and then resume the expired writes.
   KeyReservations(const ReplicaContext& context, const WritePipeline& pipeline,
                   const ItemLocks& locks, std::function<void()> on_release)
       : context_(context), pipeline_(pipeline), locks_(locks), on_release_(std::move(on_release)) {}
@@ -46,14 +46,12 @@ class KeyReservations {
   // the holders that came to this partition after its request.
   bool Blocks(const std::string& key, const data::v1::Request& action,
               const PendingRequest& pending) const;
-  bool HasWaitedTooLong(const PendingRequest& pending) const;
-  // Requires that the key blocks the write.
+  // Returns how much longer a request may wait for reserved keys.
+  Duration WaitLeft(const PendingRequest& pending) const;
+  // Puts a write that the key blocks into the WaiterTable, until the key changes hands.
   void Wait(const std::string& key, WaitingRequest waiting);
-  // Ends the reservations that were not renewed. Removes and returns the writes whose key has
-  // changed hands or whose time is over.
-  std::vector<WaitingRequest> TakeDue();
-  // Answers all waiting writes with `why`.
-  void Drop(const data::v1::Response& why);
+  // Ends the reservations that were not renewed.
+  void Maintain();
 
   bool empty() const { return ages_.empty(); }
 
@@ -62,11 +60,6 @@ class KeyReservations {
     Instant since;
     Instant renewed;
     std::set<std::string> keys = {};
-  };
-  struct WaitingWrite {
-    std::string key;
-    Age holder;
-    WaitingRequest request;
   };
 
   void Forget(const std::string& key);
@@ -78,8 +71,7 @@ class KeyReservations {
   std::map<Age, Holder> holders_;
   std::map<std::string, Age> ages_;  // of the holder of each key
   size_t bytes_ = 0;
-  std::vector<WaitingWrite> waiting_;  // bounded by admission
-  bool has_announced_ = false;         // on_release_ was called, and TakeDue has not followed
+  bool has_announced_ = false;  // on_release_ was called, and Maintain has not followed
 };
 
 }  // namespace ringleader
