@@ -6,7 +6,7 @@ find_package(ZLIB REQUIRED)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS dynamodb/*.cc)
 ringleader_library(dynamodb
   SOURCES ${sources}
-  DEPS ringleader::table_definition ringleader::statement_page ringleader::stream_json ringleader::data_door ringleader::iam ringleader::http_server ZLIB::ZLIB)
+  DEPS ringleader::table_definition ringleader::statement_page ringleader::stream_json ringleader::data_door ringleader::iam ringleader::http_server ringleader::records ZLIB::ZLIB)
 
 # The web console. Its files, Chart.js and the licence of Chart.js (the file `copyright`) are compiled in.
 option(RINGLEADER_CONSOLE "Build the pages of the web console, which need Chart.js" ON)

@@ -18,8 +18,6 @@ constexpr Duration kIamCallTimeout = std::chrono::seconds(8);
 constexpr Duration kStoreEventsTimeout = std::chrono::seconds(2);
 // A majority of five coordinators includes one of any three.
 constexpr int kStoreEventsAttempts = 3;
-constexpr Duration kRecordsPollPeriod = std::chrono::milliseconds(5);
-constexpr int kRecordsPollsMax = 200;
 constexpr Duration kMaintenancePeriod = std::chrono::seconds(10);
 
 }  // namespace
@@ -110,24 +108,14 @@ void RemoteAccess::Execute(const access::CallerPtr& caller, access::v1::CallRequ
       [this, then = std::move(done)](const absl::StatusOr<std::string>& answer) mutable {
         access::v1::CallResponse response;
         if (answer.ok() && response.ParseFromString(*answer)) {
-          return AwaitVersion(std::move(response), kRecordsPollsMax, std::move(then));
+          return iam::AwaitRecords([this] { return authorizer_.snapshot()->records->version(); },
+                                   std::move(response), std::move(then));
         }
         then(iam::ErrorResponse(
             access::Error(access::Code::kServiceFailure,
                           "The coordinator did not answer, so the outcome is unknown: ",
                           answer.status().message())));
       });
-}
-
-// The caller may use its change at once, so the response waits until this gateway has it.
-void RemoteAccess::AwaitVersion(access::v1::CallResponse response, int polls_left, Done done) {
-  if (authorizer_.snapshot()->records->version() >= response.access_version() || polls_left == 0) {
-    return done(response);
-  }
-  Executor::Current()->PostAfter(kRecordsPollPeriod, [this, held = std::move(response), polls_left,
-                                                      then = std::move(done)]() mutable {
-    AwaitVersion(std::move(held), polls_left - 1, std::move(then));
-  });
 }
 
 }  // namespace ringleader::gateway

@@ -45,7 +45,6 @@ class RemoteAccess : public iam::ActionService {
                        UnaryClient::Done done);
   void StoreEvents(const access::AuditLines& lines, int attempts, access::AuditStored done);
   // These two run on the link's executor.
-  void AwaitVersion(access::v1::CallResponse response, int polls_left, Done done);
   // Reloads the secrets, and reports which access keys were used.
   void Maintain();
 

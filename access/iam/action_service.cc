@@ -4,6 +4,7 @@
 
 #include "access/iam/actions.h"
 #include "access/identity/errors.h"
+#include "common/env/executor.h"
 
 namespace ringleader::iam {
 
@@ -21,6 +22,15 @@ absl::StatusOr<access::v1::ForwardRequest> ForwardRequestOf(const access::Caller
   *forward.mutable_call() = std::move(request);
   forward.DiscardUnknownFields();
   return forward;
+}
+
+void AwaitRecords(std::function<uint64_t()> version, access::v1::CallResponse response,
+                  std::function<void(const access::v1::CallResponse&)> done, int polls) {
+  constexpr Duration kPollPeriod = std::chrono::milliseconds(5);
+  constexpr int kPollsMax = 200;
+  if (version() >= response.access_version() || polls == kPollsMax) return done(response);
+  Executor::Current()->PostAfter(kPollPeriod,
+                                 [=] { AwaitRecords(version, response, done, polls + 1); });
 }
 
 }  // namespace ringleader::iam

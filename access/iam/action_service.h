@@ -15,6 +15,12 @@ absl::StatusOr<access::v1::ForwardRequest> ForwardRequestOf(const access::Caller
                                                             access::v1::CallRequest request,
                                                             Authenticator& authenticator);
 
+// Passes `response` to `done` once `version()`, that of this process's records, includes its
+// change, or after a second. The caller may then use its change at once. It runs on the current
+// executor.
+void AwaitRecords(std::function<uint64_t()> version, access::v1::CallResponse response,
+                  std::function<void(const access::v1::CallResponse&)> done, int polls = 0);
+
 class ActionService {
  public:
   using Done = std::function<void(const access::v1::CallResponse&)>;

@@ -5,10 +5,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "access/identity/errors.h"
 #include "common/base/status.h"
+#include "common/http/url_prefixes.h"
 #include "model/item_codec.h"
 
 namespace ringleader::iam {
@@ -18,32 +20,11 @@ namespace {
 constexpr size_t kFormBytesMax = 80 << 10;
 
 absl::StatusOr<std::string> DecodeFormText(absl::string_view text) {
-  std::string decoded;
-  for (size_t at = 0; at < text.size(); ++at) {
-    if (text[at] != '%') {
-      decoded += text[at] == '+' ? ' ' : text[at];
-    } else if (at + 2 < text.size() && absl::ascii_isxdigit(text[at + 1]) &&
-               absl::ascii_isxdigit(text[at + 2])) {
-      decoded += absl::HexStringToBytes(text.substr(at + 1, 2));
-      at += 2;
-    } else {
-      return access::Error(access::Code::kValidation, "The form has a malformed % escape.");
-    }
-  }
+  const std::string decoded = UriUnescape(absl::StrReplaceAll(text, {{"+", " "}}));
+  if (std::ssize(text) - std::ssize(decoded) != 2 * std::ranges::count(text, '%'))
+    return access::Error(access::Code::kValidation, "The form has a malformed % escape.");
   if (model::IsUtf8(decoded)) return decoded;
   return access::Error(access::Code::kValidation, "The form has text that is not UTF-8.");
-}
-
-std::string PercentEncoded(absl::string_view text) {
-  std::string encoded;
-  for (const unsigned char byte : text) {
-    if (absl::ascii_isalnum(byte) || absl::StrContains("-._~", static_cast<char>(byte))) {
-      encoded += static_cast<char>(byte);
-    } else {
-      encoded += absl::AsciiStrToUpper(absl::StrCat("%", absl::Hex(byte, absl::kZeroPad2)));
-    }
-  }
-  return encoded;
 }
 
 // XML 1.0 cannot hold most control characters, even as references.
@@ -64,7 +45,7 @@ std::string Tag(absl::string_view name, absl::string_view xml) {
 }
 
 std::string XmlContent(const access::v1::Element& element) {
-  if (element.type() == access::v1::Element::TYPE_DOCUMENT) return PercentEncoded(element.text());
+  if (element.type() == access::v1::Element::TYPE_DOCUMENT) return UriEscape(element.text(), false);
   if (element.type() == access::v1::Element::TYPE_BLOB) return absl::Base64Escape(element.text());
   std::string xml = XmlText(element.text());
   const bool is_list = element.type() == access::v1::Element::TYPE_LIST;

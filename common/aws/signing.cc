@@ -1,50 +1,30 @@
 #include "common/aws/signing.h"
 
-#include <utility>
-
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "common/crypto/digest.h"
+#include "common/http/url_prefixes.h"
 
 namespace ringleader {
 
-std::string UriEscape(absl::string_view text, bool keeps_slashes) {
-  std::string escaped;
-  for (const char letter : text) {
-    if (absl::ascii_isalnum(letter) || absl::StrContains("-._~", letter) ||
-        (keeps_slashes && letter == '/')) {
-      escaped += letter;
-    } else {
-      absl::StrAppend(&escaped, "%", absl::AsciiStrToUpper(absl::BytesToHexString({&letter, 1})));
-    }
-  }
-  return escaped;
-}
-
 void SignCall(const AwsKeys& keys, absl::string_view region, absl::string_view service,
               HttpCall& call) {
-  const absl::string_view address = absl::ClippedSubstr(call.url, call.url.find("//") + 2);
-  const size_t slash = address.find('/');
-  const std::pair<std::string, std::string> target =
-      absl::StrSplit(absl::ClippedSubstr(address, slash), absl::MaxSplits('?', 1));
+  const RequestTarget target = TargetOfUrl(call.url);
   const std::string time = absl::FormatTime(
       "%Y%m%dT%H%M%SZ", absl::FromUnixMicros(SystemClock().WallMicros()), absl::UTCTimeZone());
   const std::string body_digest = absl::BytesToHexString(crypto::Sha256(call.body));
-  call.headers["host"] = std::string(
-      absl::StripSuffix(address.substr(0, slash), call.url.starts_with("https:") ? ":443" : ":80"));
+  call.headers["host"] = target.host;
   call.headers["x-amz-date"] = time;
   call.headers["x-amz-content-sha256"] = body_digest;
   if (!keys.token.empty()) call.headers["x-amz-security-token"] = keys.token;
   // Every service but S3 escapes the path a second time.
   std::string canonical =
       absl::StrCat(call.method, "\n",
-                   service == "s3" ? target.first : UriEscape(target.first, /*keeps_slashes=*/true),
-                   "\n", target.second, "\n");
+                   service == "s3" ? target.path : UriEscape(target.path, /*keeps_slashes=*/true),
+                   "\n", target.query, "\n");
   std::string names;
   for (auto& [name, value] : call.headers) {
     absl::RemoveExtraAsciiWhitespace(&value);

@@ -24,9 +24,6 @@ struct AwsKeys {
 void SignCall(const AwsKeys& keys, absl::string_view region, absl::string_view service,
               HttpCall& call);
 
-// Escapes all but unreserved characters, and '/' unless `keeps_slashes`.
-std::string UriEscape(absl::string_view text, bool keeps_slashes);
-
 }  // namespace ringleader
 
 #endif  // RINGLEADER_COMMON_AWS_SIGNING_H_

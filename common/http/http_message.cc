@@ -8,34 +8,6 @@
 namespace ringleader {
 namespace {
 
-// For people who read the wire; programs go by the number.
-absl::string_view ReasonOf(int status) {
-  switch (status) {
-    case 200:
-      return "OK";
-    case 400:
-      return "Bad Request";
-    case 403:
-      return "Forbidden";
-    case 404:
-      return "Not Found";
-    case 405:
-      return "Method Not Allowed";
-    case 408:
-      return "Request Timeout";
-    case 413:
-      return "Payload Too Large";
-    case 431:
-      return "Request Header Fields Too Large";
-    case 500:
-      return "Internal Server Error";
-    case 503:
-      return "Service Unavailable";
-    default:
-      return "Status";
-  }
-}
-
 // Formatting takes a lock of the C library, so each thread does it once a second.
 const std::string& DateOf(int64_t wall_micros) {
   thread_local std::time_t formatted = -1;
@@ -71,11 +43,12 @@ absl::string_view HttpRequest::path() const {
   return absl::string_view(target).substr(0, target.find('?'));
 }
 
-std::string EncodeHead(const HttpResponse& response, bool close, int64_t wall_micros) {
+std::string EncodeHead(const HttpResponse& response, absl::string_view reason, bool close,
+                       int64_t wall_micros) {
   constexpr size_t kUsualBytes = 255;
   std::string head;
   head.reserve(kUsualBytes);
-  absl::StrAppend(&head, "HTTP/1.1 ", response.status, " ", ReasonOf(response.status),
+  absl::StrAppend(&head, "HTTP/1.1 ", response.status, " ", reason,
                   "\r\nDate: ", DateOf(wall_micros), "\r\n");
   if (!response.content_type.empty()) AppendHeader("Content-Type", response.content_type, head);
   for (const auto& [name, value] : response.headers) AppendHeader(name, value, head);

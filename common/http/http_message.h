@@ -48,7 +48,8 @@ struct HttpResponse {
 
 // Everything before the body: status line, Date (`wall_micros` since 1970), the response's headers,
 // Content-Length, Connection, the empty line. Line ends inside names and values become spaces.
-std::string EncodeHead(const HttpResponse& response, bool close, int64_t wall_micros);
+std::string EncodeHead(const HttpResponse& response, absl::string_view reason, bool close,
+                       int64_t wall_micros);
 
 }  // namespace ringleader
 

@@ -345,7 +345,9 @@ void HttpServer::Connection::Enqueue(uint64_t id, HttpResponse response) {
     core_->unsent_bytes += response.body.size();
   }
   open.close_after |= response.close;
-  open.out.push_back(EncodeHead(response, open.close_after, SystemClock().WallMicros()));
+  const auto reason = http::obsolete_reason(http::int_to_status(response.status));
+  open.out.push_back(EncodeHead(response, {reason.data(), reason.size()}, open.close_after,
+                                SystemClock().WallMicros()));
   if (!open.head_only && !response.body.empty()) open.out.push_back(std::move(response.body));
 }
 

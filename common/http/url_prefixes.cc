@@ -9,7 +9,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
+#include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/net/address.h"
 
@@ -17,9 +19,9 @@ namespace ringleader {
 namespace {
 
 // Returns an empty string for a part that the URL lacks.
-std::string PartOf(CURLU* url, CURLUPart part) {
+std::string PartOf(CURLU* url, CURLUPart part, unsigned flags = CURLU_DEFAULT_PORT) {
   char* text = nullptr;
-  if (curl_url_get(url, part, &text, CURLU_DEFAULT_PORT) != CURLUE_OK) return "";
+  if (curl_url_get(url, part, &text, flags) != CURLUE_OK) return "";
   std::string copy(text);
   curl_free(text);
   return copy;
@@ -52,6 +54,34 @@ std::string HostOfUrl(const std::string& url) {
   if (parsed == nullptr || curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK)
     return "";
   return absl::AsciiStrToLower(PartOf(parsed.get(), CURLUPART_HOST));
+}
+
+RequestTarget TargetOfUrl(const std::string& url) {
+  const std::unique_ptr<CURLU, void (*)(CURLU*)> parsed(curl_url(), curl_url_cleanup);
+  if (parsed == nullptr ||
+      curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), CURLU_PATH_AS_IS) != CURLUE_OK)
+    return {};
+  const std::string port = PartOf(parsed.get(), CURLUPART_PORT, CURLU_NO_DEFAULT_PORT);
+  return {absl::StrCat(PartOf(parsed.get(), CURLUPART_HOST), port.empty() ? "" : ":", port),
+          PartOf(parsed.get(), CURLUPART_PATH), PartOf(parsed.get(), CURLUPART_QUERY)};
+}
+
+// libcurl takes a length of 0 for a text that ends with a null.
+std::string UriEscape(absl::string_view text, bool keeps_slashes) {
+  if (text.empty()) return "";
+  const std::unique_ptr<char, void (*)(void*)> escaped(
+      curl_easy_escape(nullptr, text.data(), static_cast<int>(text.size())), curl_free);
+  CHECK(escaped != nullptr);
+  return keeps_slashes ? absl::StrReplaceAll(escaped.get(), {{"%2F", "/"}}) : escaped.get();
+}
+
+std::string UriUnescape(absl::string_view text) {
+  if (text.empty()) return "";
+  int size = 0;
+  const std::unique_ptr<char, void (*)(void*)> plain(
+      curl_easy_unescape(nullptr, text.data(), static_cast<int>(text.size()), &size), curl_free);
+  CHECK(plain != nullptr);
+  return std::string(plain.get(), size);
 }
 
 bool IsLoopbackUrl(const std::string& url) { return IsLoopback(HostOfUrl(url) + ":1"); }

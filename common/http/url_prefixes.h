@@ -15,6 +15,19 @@ namespace ringleader {
 std::string HostOfUrl(const std::string& url);
 bool IsLoopbackUrl(const std::string& url);
 
+// Returns the parts of a URL as a request has them. They are empty for a malformed URL.
+struct RequestTarget {
+  std::string host;  // with its port, unless that is the scheme's default
+  std::string path;
+  std::string query;
+};
+RequestTarget TargetOfUrl(const std::string& url);
+
+// Escapes all but unreserved characters, and '/' unless `keeps_slashes`.
+std::string UriEscape(absl::string_view text, bool keeps_slashes);
+// Decodes the escapes, and leaves a malformed one as it is.
+std::string UriUnescape(absl::string_view text);
+
 class UrlPrefixes {
  public:
   // A prefix is an https URL, or an http URL of a loopback address. It covers its own path and the

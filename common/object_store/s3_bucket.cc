@@ -12,6 +12,7 @@
 #include "common/aws/xml.h"
 #include "common/base/status.h"
 #include "common/crypto/md5.h"
+#include "common/http/url_prefixes.h"
 
 namespace ringleader {
 namespace {

@@ -26,8 +26,6 @@ using audit::v1::SearchResponse;
 
 constexpr Duration kForwardTimeout = std::chrono::seconds(5);
 constexpr Duration kTrailSearchTimeout = std::chrono::seconds(8);
-constexpr Duration kVersionPollPeriod = std::chrono::milliseconds(5);
-constexpr int kVersionPollsMax = 200;
 // Each report that saves a use makes all processes load the records again.
 constexpr uint64_t kQuestionsPerKeyReport = 10;
 
@@ -159,19 +157,13 @@ void AccessService::SendToLeader(Hop hop, const ForwardRequest& request, ActionQ
               access::Code::kServiceFailure, "The metadata leader did not answer by way of ",
               address, ", so the outcome is unknown: ", answer.status().message()));
         }
-        AwaitVersion(std::move(response), kVersionPollsMax, done);
+        const auto version = [this] {
+          publisher_.Publish();
+          // The records may be borrowed from another coordinator.
+          return authenticator_.authorizer().snapshot()->records->version();
+        };
+        iam::AwaitRecords(version, std::move(response), done);
       });
-}
-
-void AccessService::AwaitVersion(CallResponse response, int polls_left, ActionQueue::Done done) {
-  publisher_.Publish();
-  // The records may be borrowed from another coordinator.
-  const uint64_t version = authenticator_.authorizer().snapshot()->records->version();
-  if (version >= response.access_version() || polls_left == 0) return done(response);
-  control_.PostAfter(kVersionPollPeriod, [this, response = std::move(response), polls_left,
-                                          done = std::move(done)]() mutable {
-    AwaitVersion(std::move(response), polls_left - 1, std::move(done));
-  });
 }
 
 void AccessService::SearchAllTrails(const SearchRequest& request,

@@ -47,7 +47,6 @@ class AccessService : public Service, public iam::ActionService {
                  const std::string& bytes);
   void AskVersions(const std::function<void(std::optional<RecordsPublisher::Versions>)>& answer);
   void SendToLeader(Hop hop, const access::v1::ForwardRequest& request, ActionQueue::Done done);
-  void AwaitVersion(access::v1::CallResponse response, int polls_left, ActionQueue::Done done);
   access::v1::TicketResponse IssueTicket(const access::Caller& caller) const;
   void SearchAllTrails(const audit::v1::SearchRequest& request,
                        const std::function<void(const audit::v1::SearchResponse&)>& done);

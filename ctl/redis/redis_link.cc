@@ -17,6 +17,7 @@
 #include "common/base/environment.h"
 #include "common/base/status.h"
 #include "common/http/system_authorities.h"
+#include "common/http/url_prefixes.h"
 #include "redis/protocol/numbers.h"
 #include "redis/protocol/reply_writer.h"
 #include "ringleader/error.h"
@@ -27,17 +28,6 @@ namespace {
 constexpr timeval kRedisSilenceMax = {.tv_sec = 180, .tv_usec = 0};
 constexpr int kRedisReadBytes = 256 << 10;
 constexpr int kRedisReplyDepthMax = 8;
-
-std::string WithoutPercents(absl::string_view text) {
-  std::string plain;
-  for (size_t at = 0; at < text.size(); ++at) {
-    const bool is_escape = text[at] == '%' && at + 2 < text.size() &&
-                           absl::ascii_isxdigit(text[at + 1]) && absl::ascii_isxdigit(text[at + 2]);
-    plain += is_escape ? absl::HexStringToBytes(text.substr(at + 1, 2)).front() : text[at];
-    at += is_escape ? 2 : 0;
-  }
-  return plain;
-}
 
 std::string OpenSslCause() {
   const auto error = ERR_get_error();
@@ -55,8 +45,8 @@ absl::StatusOr<RedisEndpoint> ParseRedisUrl(absl::string_view url) {
   if (const size_t at = url.rfind('@'); at != absl::string_view::npos) {
     const absl::string_view login = url.substr(0, at);
     const size_t colon = login.find(':');
-    if (colon != absl::string_view::npos) endpoint.user = WithoutPercents(login.substr(0, colon));
-    endpoint.password = WithoutPercents(login.substr(colon + 1));
+    if (colon != absl::string_view::npos) endpoint.user = UriUnescape(login.substr(0, colon));
+    endpoint.password = UriUnescape(login.substr(colon + 1));
     url.remove_prefix(at + 1);
   }
   if (!absl::ConsumeSuffix(&url, "/0")) absl::ConsumeSuffix(&url, "/");

@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -14,9 +13,6 @@ namespace ringleader::dynamodb {
 
 // Returns whether an Accept-Encoding header allows gzip.
 bool AcceptsGzip(absl::string_view header);
-
-// Returns nothing if zlib has no memory.
-std::optional<std::string> Gzip(absl::string_view bytes);
 
 // Returns a SerializationException for damaged input, and OUT_OF_RANGE as soon as the result
 // exceeds `bytes_max`.

@@ -31,6 +31,7 @@
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/request_admission.h"
 #include "gateway/workers/buffer_limits.h"
+#include "jobs/formats/compression.h"
 #include "model/item_codec.h"
 #include "model/json.h"
 
@@ -504,10 +505,8 @@ void Gateway::Send(Reply& reply, ErrorType error) {
   }
   // DynamoDB compresses no error, and the synchronous Java clients cannot read a compressed one.
   if (reply.accepts_gzip && error == ErrorType::kNone && response.body.size() >= kGzipBytesMin) {
-    if (std::optional<std::string> packed = Gzip(response.body)) {
-      response.body = *std::move(packed);
-      response.headers.emplace_back("Content-Encoding", "gzip");
-    }
+    response.body = records::Gzip(response.body);
+    response.headers.emplace_back("Content-Encoding", "gzip");
   }
   const Duration elapsed = HolderElapsed(reply.received, clock_.Now());
   if (elapsed >= client::kSlowRequestMin) NoteSlow(reply, error, elapsed);

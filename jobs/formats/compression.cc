@@ -15,6 +15,7 @@ namespace {
 
 constexpr size_t kInflatedChunkBytes = 256 << 10;
 constexpr int kGzipWindowBits = 16 + MAX_WBITS;
+constexpr int kGzipMemoryLevel = 8;  // zlib's default; each call clears that memory
 
 class Inflater {
  public:
@@ -98,7 +99,7 @@ ReadBytes Decompressed(absl::string_view head, ReadBytes input) {
 
 std::string Gzip(absl::string_view text) {
   z_stream stream = {};
-  CHECK(deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, kGzipWindowBits, MAX_MEM_LEVEL,
+  CHECK(deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, kGzipWindowBits, kGzipMemoryLevel,
                      Z_DEFAULT_STRATEGY) == Z_OK);
   std::string out(deflateBound(&stream, text.size()), '\0');
   stream.next_in = reinterpret_cast<const Bytef*>(text.data());

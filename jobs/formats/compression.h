@@ -1,4 +1,4 @@
-// gzip and Zstandard, for files of items.
+// gzip and Zstandard, for files of items and HTTP bodies.
 #ifndef RINGLEADER_JOBS_FORMATS_COMPRESSION_H_
 #define RINGLEADER_JOBS_FORMATS_COMPRESSION_H_
 

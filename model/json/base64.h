@@ -10,8 +10,6 @@
 
 namespace ringleader::model {
 
-void AppendBase64(absl::string_view bytes, std::string* out);
-
 // The error says what is wrong with the text.
 absl::StatusOr<std::string> DecodeBase64(absl::string_view text);
 

@@ -2,11 +2,11 @@
 #include <bit>
 #include <cstring>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "model/error.h"
 #include "model/json.h"
-#include "model/json/base64.h"
 #include "model/json/json_reader.h"
 
 namespace ringleader::model {
@@ -14,7 +14,7 @@ namespace {
 
 void AppendQuotedBase64(absl::string_view bytes, std::string* out) {
   out->push_back('"');
-  AppendBase64(bytes, out);
+  out->append(absl::Base64Escape(bytes));
   out->push_back('"');
 }
 

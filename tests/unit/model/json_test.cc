@@ -247,23 +247,16 @@ TEST(Base64Test, MatchesTheStandard) {
                                                                     {"fooba", "Zm9vYmE="},
                                                                     {"foobar", "Zm9vYmFy"},
                                                                     {"\xfb\xff", "+/8="}};
-  for (const auto& [bytes, text] : vectors) {
-    std::string encoded;
-    AppendBase64(bytes, &encoded);
-    EXPECT_EQ(encoded, text);
-    EXPECT_EQ(*DecodeBase64(text), bytes);
-  }
-  for (const char* text :
-       {"Z", "Zg", "Zg=", "Z===", "====", "Zg==Zg==", "=g==", "Z=g=", "Zh==", "Zm9="}) {
+  for (const auto& [bytes, text] : vectors) EXPECT_EQ(*DecodeBase64(text), bytes);
+  for (const char* text : {"Z", "Zg", "Zg=", "Z===", "====", "Zg==Zg==", "=g==", "Z=g=", "Zh==",
+                           "Zm9=", "Zg..", "Zm9v    Zg==", "Zm9v\nZg=", "Zm-_"}) {
     EXPECT_FALSE(DecodeBase64(text).ok()) << text;
   }
   Random random(13);
   for (int i = 0; i < 2000; ++i) {
-    std::string bytes(random.Below(40), '\0'), encoded;
+    std::string bytes(random.Below(40), '\0');
     for (char& byte : bytes) byte = static_cast<char>(random.Below(256));
-    AppendBase64(bytes, &encoded);
-    EXPECT_EQ(encoded, absl::Base64Escape(bytes));
-    EXPECT_EQ(*DecodeBase64(encoded), bytes);
+    EXPECT_EQ(*DecodeBase64(absl::Base64Escape(bytes)), bytes);
   }
 }
 
