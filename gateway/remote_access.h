@@ -44,8 +44,7 @@ class RemoteAccess : public iam::ActionService {
   void CallCoordinator(const char* method, std::string request, Duration timeout,
                        UnaryClient::Done done);
   void StoreEvents(const access::AuditLines& lines, int attempts, access::AuditStored done);
-  // These two run on the link's executor.
-  // Reloads the secrets, and reports which access keys were used.
+  // Reloads the secrets, and reports which access keys were used. It runs on the link's executor.
   void Maintain();
 
   Threads& threads_;

@@ -13,7 +13,7 @@ from boto3.dynamodb.conditions import Key
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
-from endpoint import BIN, HERE, ApiError, GatewayCluster, await_true, index, strings, target
+from endpoint import HERE, ApiError, GatewayCluster, await_true, index, strings, target
 
 
 class Writer:

@@ -12,7 +12,7 @@ from typing import Any
 
 from botocore import exceptions
 
-from endpoint import BIN, ApiError, GatewayCluster, Json, await_true, strings
+from endpoint import GatewayCluster, Json, await_true, strings
 from sdk import all_records, await_stream, client, streaming
 
 ACCOUNTS = [f"account-{number}" for number in range(12)]

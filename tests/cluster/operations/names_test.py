@@ -4,7 +4,6 @@ import json
 import unittest
 
 from cluster import Cluster, await_true
-from compat.upgrade_test import MixedCluster
 from gateway_process import Gateway, await_readiness
 
 WAIT_S = 120

@@ -9,13 +9,12 @@ import socket
 import struct
 import subprocess
 import sys
-import tempfile
 import unittest
 from pathlib import Path
 
 import secured
 from applications import SOURCES, WAIT_S, Application, create_table, manual_agent, put, reads_of
-from cluster import BIN, ROOT, Cluster, await_true, unless_sanitized
+from cluster import BIN, Cluster, await_true, unless_sanitized
 from gateway_process import Gateway, aws_client
 from one_process import OneProcess
 
