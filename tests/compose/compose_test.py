@@ -19,7 +19,6 @@ from user_path import NODES, TABLE, UserPath  # noqa: E402
 from cluster import free_port, run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
 
 COMPILES = "--compile" in sys.argv
-SECURE_FILE = "deploy/docker-compose.secure.yml"
 
 
 class ComposeTest(unittest.TestCase):
@@ -79,7 +78,7 @@ class ComposeTest(unittest.TestCase):
 
     def secure(self, path: UserPath) -> None:
         cluster = self.cluster
-        cluster.compose("-f", SECURE_FILE, "--env-file", ".env", "up", "-d")
+        cluster.shell("RING_COMPOSE_SECURE=true docker compose up -d")
         started = time.time()
         cluster.source_root_env()
         self.assertEqual(cluster.environment["RING_COORDINATORS"], cluster.coordinators)
@@ -103,7 +102,7 @@ class ComposeTest(unittest.TestCase):
         licence = "/usr/share/doc/ringleader/LICENSE.leveldb"
         self.assertIn("Redistribution", cluster.compose("exec", "-T", "node-0", "cat", licence))
         self.assertIn("Set AWS_ACCESS_KEY_ID", cluster.run(COMPOSE, "exec", "-T", "node-0", *get, check=False).stderr)
-        # This uses compose.yaml, which must keep the cluster secured.
+        # The cluster stays secured without the setting.
         cluster.compose("up", "-d", "--force-recreate", "setup", "node-0")
         cluster.await_health()
         cluster.report("ringctl works in the containers")

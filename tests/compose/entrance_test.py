@@ -60,7 +60,7 @@ class EntranceTest(unittest.TestCase):
 
     def test_the_first_five_minutes(self) -> None:
         with self.cluster:
-            for step in (self.readme, self.tutorial, self.grafana, self.older_commands):
+            for step in (self.readme, self.tutorial, self.grafana, self.stop):
                 step()
                 self.cluster.report(step.__name__)
 
@@ -102,14 +102,7 @@ class EntranceTest(unittest.TestCase):
                 query = f"({query}) or vector(0)"
             self.cluster.await_metric(query.replace("$__rate_interval", "1h"))
 
-    def older_commands(self) -> None:
-        """The file in deploy/ operates the same containers and volumes."""
-        older = ("-f", "deploy/docker-compose.yml")
-        tables = self.cluster.compose(*older, "exec", "-T", "coordinator-0", "ringctl", "table", "list")
-        self.assertIn("messages", tables)
-        services = ("--profile", "more", "config", "--services")
-        self.assertLessEqual(set(self.cluster.compose(*older, *services).split()),
-                             set(self.cluster.compose(*services).split()))
+    def stop(self) -> None:
         # No node is left to take over leadership, so a longer wait shows nothing more.
         self.cluster.shell(documented(TUTORIAL, " down").strip() + " --timeout 1")
         self.assertEqual(self.cluster.engine.docker("ps", "--all", "--quiet"), "")

@@ -15,7 +15,7 @@ from docker_engine import ROOT  # noqa: E402
 
 from cluster import run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
 
-DERIVED = ("deploy/docker-compose.yml", "deploy/docker-compose.secure.yml", "deploy/include.yml")
+DERIVED = ("deploy/include.yml",)
 
 
 class FilesTest(unittest.TestCase):
@@ -39,13 +39,12 @@ class FilesTest(unittest.TestCase):
             self.assertEqual((self.root / name).read_text(), Path(ROOT, name).read_text(),
                              "run deploy/docker/derive-files")
 
-    def test_no_setting_or_file_redefines_a_running_server(self) -> None:
+    def test_no_setting_redefines_a_running_server(self) -> None:
         usual = self.services()
         changed = self.services(SECURE="ture", NODE_3="on", COORDINATOR_3="on", PARTITIONS="7", REDIS_CLUSTER="x")
-        for other in (changed, self.services(DERIVED[0]), self.services(DERIVED[1])):
-            for name in ("coordinator-0", "node-2", "gateway", "balancer", "prometheus"):
-                self.assertEqual(other[name], usual[name])
-                self.assertNotIn("depends_on", other[name])
+        for name in ("coordinator-0", "node-2", "gateway", "balancer", "prometheus"):
+            self.assertEqual(changed[name], usual[name])
+            self.assertNotIn("depends_on", changed[name])
 
     def test_the_folders_are_relative_to_deploy(self) -> None:
         for settings, backups, keys in (

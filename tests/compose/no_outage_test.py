@@ -71,9 +71,6 @@ class NoOutageTest(unittest.TestCase):
         await_that("four coordinators vote", lambda: cluster.ringctl("coordinator", "list").count("follower") == 3)
         cluster.await_gateways(3)
         self.assertLess(self.before_growth.items(), self.running().items())
-        other_file, set_up = ("-f", "deploy/docker-compose.yml"), ("run", "--rm", "-T", "setup")
-        self.assertIn("--env-file .env", cluster.failure(COMPOSE, *other_file, *set_up))
-        cluster.compose(*other_file, "--env-file", ".env", *set_up)
 
     def shrink(self) -> None:
         cluster = self.cluster
