@@ -18,7 +18,7 @@ struct CoordinatorSeen {
   Instant heard;
   std::string missing;  // why it does not serve
   std::string commit;
-  std::optional<v1::ProcessState> process;  // older builds send none
+  std::optional<v1::ProcessState> process;
   Instant steady_since = {};  // the same process has answered without a gap since then
 };
 

@@ -37,9 +37,7 @@ inline constexpr size_t kDeletedTablesMax = 1000;
 
 class TableCatalog {
  public:
-  // Returns an error if `command` uses a feature that `cluster_version` lacks. The leader must also
-  // check this before it proposes, because an older coordinator would apply such a command
-  // differently or stop at it.
+  // Returns an error if `command` uses a feature that `cluster_version` lacks.
   static CommandOutcome CheckVersion(const v1::Command& command, uint32_t cluster_version);
 
   // Each command raises `map_version` if it changes the catalog, and changes nothing if it fails.

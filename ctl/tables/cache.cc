@@ -83,7 +83,6 @@ class CacheCaller {
                                    const cache::v1::StatusRequest& request) {
     if (relays_) {
       auto relayed = Relay(node, request);
-      // An older coordinator lacks the method, or does not grant it to a client's certificate.
       if (relayed.ok() || absl::IsAborted(relayed.status())) return relayed;
     }
     auto direct = connection_.CallNode(node.address(), kMethod, request.SerializeAsString());

@@ -3,9 +3,8 @@
 // and commits if none of the keys has changed. After a conflict it starts again, and reserves the
 // keys as it reads them. No reply is final before the reads behind it have been validated.
 //
-// A transaction that is too large gives back its later jobs and commands. So does one that keeps
-// meeting conflicts before cluster version 8. It always decides at least one command or EXEC. A job
-// with watches runs alone.
+// A transaction that is too large gives back its later jobs and commands.   It always decides at
+// least one command or EXEC. A job with watches runs alone.
 //
 // Threads: the executor of one loop.
 #ifndef RINGLEADER_GATEWAY_REDIS_EXECUTION_TRANSACTION_H_

@@ -1,7 +1,7 @@
 // TableWalker makes paced passes over a partition's tables during one term. A pass counts the items
 // and bytes of a table and its indexes, and submits a conditional delete for each expired item. In
-// a table above its size limit it also evicts items that have an expiry time (eviction.h). From
-// cluster version 9, the gateways do that for Redis databases.
+// a table above its size limit it also evicts items that have an expiry time (eviction.h). The
+// gateways do that for Redis databases.
 //
 // The pause after a pass grows with the bytes that the pass read, so the cost per second is bounded
 // for any table size. A pass is skipped if the table has not changed since the last one and no
