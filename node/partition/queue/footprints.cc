@@ -84,7 +84,7 @@ void AddRedisPages(const data::v1::TransactWrite& batch, const PartitionState& s
       ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(*value));
       return std::string(stored.item);
     };
-    redis::RunBatch(batch, {now_ms, now_ms, owns, read, true, true, true});
+    redis::RunBatch(batch, {now_ms, now_ms, owns, read});
   };
 }
 

@@ -435,6 +435,17 @@ TEST(CacheFaultsTest, AStreamOpensOnce) {
   EXPECT_TRUE(never.is_over());
 }
 
+// Protects the readers of an older client, which would ignore a revocation and serve stale items.
+TEST(CacheFaultsTest, AClientThatTakesNoRevocationsGetsNoSession) {
+  PartitionWorld world(71, 1);
+  world.CreatePartition(1);
+  SessionStream old(world, {}, /*opens=*/false);
+  cache::v1::ToNode open;
+  open.mutable_open()->set_client(77);
+  old.Send(open);
+  EXPECT_TRUE(old.is_over());
+}
+
 // Protects admission, and writes' rules: the lane brings reads of items and nothing else.
 TEST(CacheFaultsTest, AFillIsAGet) {
   PartitionWorld world(70, 1);

@@ -492,6 +492,7 @@ TEST(PartitionCacheTest, ParkedWritesAreBoundedAndOthersPass) {
   size_t parked = 0;
   for (const auto& one : puts) parked += one->response.has_value() ? 0 : 1;
   EXPECT_EQ(parked, PartitionOptions().parked_key_max);
+  EXPECT_EQ(world.node(1).admission->blocked(RequestStages::kLease), static_cast<int64_t>(parked));
   EXPECT_TRUE(get->ok());
   EXPECT_TRUE(put->ok());
 }
