@@ -13,10 +13,8 @@ FOLDERS = ("access", "client", "cmake", "common", "coordinator", "ctl", "deploy"
            "model", "node", "proto", "redis", "replication", "serving", "standalone", "examples", "tests")
 PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md")
                                       if "node_modules" not in page.parts)])
-# Pages that only forward to their successors. A released dashboard names the first, and a released wheel the second.
-FORWARDING = ("client-cache.md", "sdk-cache.md")
 # Released programs, packages and charts name these, so they must stay. metrics_test.py checks the anchors of alerts.
-RELEASED = (*FORWARDING, "access-control.md", "client-cache.md#the-clock-assumption", "redis.md",
+RELEASED = ("access-control.md", "redis.md",
             "operations/alerts.md", "operations/backup.md", "operations/certificates.md", "operations/deployment.md",
             "operations/kubernetes.md#larger-volumes", "operations/security.md")
 
@@ -54,7 +52,7 @@ class LinksTest(unittest.TestCase):
     def test_the_index_lists_every_page(self) -> None:
         index = ROOT / "docs" / "README.md"
         listed = {index, *(target for target, _ in links(index))}
-        self.assertEqual(set((ROOT / "docs").rglob("*.md")) - listed, {ROOT / "docs" / name for name in FORWARDING})
+        self.assertEqual(set((ROOT / "docs").rglob("*.md")) - listed, set())
 
     def test_the_names_in_released_programs_still_lead_somewhere(self) -> None:
         for link in RELEASED:
