@@ -1,4 +1,4 @@
-"""Protects the clusters that older releases left behind when they were killed during transactions, a split and a restore.
+"""Protects the clusters of older releases that were killed during transactions, a split and a restore.
 
 make_fixture.py wrote the archives killed-COMMIT.tar.xz with the releases of the cluster versions 6, 7 and 9.
 """

@@ -65,7 +65,7 @@ TEST(AgentTest, ASilentCoordinatorIsLeft) {
   std::unique_ptr<Agent> agent;
   executor->Post(
       [&] { agent = std::make_unique<Agent>(*node_end, executor, options, std::move(host)); });
-  simulation.RunFor(options.silence_max - seconds(1));
+  simulation.RunFor(options.directive_silence_min - seconds(1));
   EXPECT_EQ(coordinator.registrations, 1);
   EXPECT_EQ(coordinator.streams, 2);
   simulation.RunFor(seconds(3));

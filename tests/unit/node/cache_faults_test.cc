@@ -330,9 +330,9 @@ TEST(CacheFaultsTest, ALeaderThatNobodyRelievesGrantsAgain) {
   RunMaintained(world, 1, seconds(1));
   client.Fill("b");
   client.Run(milliseconds(50));
-  EXPECT_EQ(client.gate().counts().holders, 0u);
+  EXPECT_EQ(client.gate().counts().holders, 1u) << "the revoked one, which does not acknowledge";
   RunMaintained(world, 1, seconds(10));
-  client.Hold("a");
+  client.Hold("b");
 }
 
 // Protects grants from an entry that closes all eras and is committed late: as long as it may be,

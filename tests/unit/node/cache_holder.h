@@ -99,7 +99,7 @@ class Holder {
     for (const cache::v1::Event& event : Events()) life = event.renewed().life_us();
     return life;
   }
-  // All that were sent and not taken by now.
+  // All that were sent and not taken by now. A revocation is one without a key.
   std::vector<cache::v1::Invalidate> Invalidations() {
     Events();
     return std::exchange(invalidations_, {});
@@ -139,6 +139,9 @@ class Holder {
         for (const cache::v1::Event& event : message.events()) {
           events.push_back(event);
           if (event.has_invalidate()) invalidations_.push_back(event.invalidate());
+          if (!event.has_revoke()) continue;
+          invalidations_.emplace_back().set_term(event.revoke().term());
+          invalidations_.back().set_number(event.revoke().number());
         }
       }
       sessions().Idle(session_);
