@@ -326,10 +326,14 @@ class ModelCluster {
       }
     }
     for (const v1::ApplySchema& order : orders.schema()) {
-      ModelGroup& group = groups_.at(order.partition());
-      if (group.leader != id) continue;
-      const bool retire = order.table().state() == v1::TABLE_STATE_DELETING;
-      (retire ? group.retired_tables : group.applied_tables).insert(order.table().id());
+      std::vector<uint64_t> partitions = {order.partition()};
+      for (const uint64_t more : order.more_partitions()) partitions.push_back(more);
+      for (const uint64_t partition : partitions) {
+        ModelGroup& group = groups_.at(partition);
+        if (group.leader != id) continue;
+        const bool retire = order.table().state() == v1::TABLE_STATE_DELETING;
+        (retire ? group.retired_tables : group.applied_tables).insert(order.table().id());
+      }
     }
   }
 

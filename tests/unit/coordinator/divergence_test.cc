@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/process/cluster_version.h"
 #include "coordinator/health/health.h"
 #include "coordinator/placement/balancer.h"
 
@@ -18,6 +19,7 @@ class DivergenceTest : public ::testing::Test {
     found.mutable_found_cluster()->add_incarnations(1);
     found.mutable_found_cluster()->set_partitions(1);
     found.mutable_found_cluster()->set_replicas(static_cast<uint32_t>(replicas));
+    found.mutable_found_cluster()->set_cluster_version(VersionRange().newest);
     ASSERT_TRUE(metadata_.Apply(found).ok());
     for (uint64_t node = 1; node <= replicas; ++node) {
       v1::Command command;
@@ -25,6 +27,7 @@ class DivergenceTest : public ::testing::Test {
       request.set_incarnation(1000 + node);
       request.set_address(absl::StrCat("node-", node, ":7100"));
       request.set_zone(absl::StrCat("zone-", node));
+      *request.mutable_versions() = VersionsMessage({});
       const uint64_t id = metadata_.Apply(command).id;
       seen_[id].complete = true;
     }
@@ -59,6 +62,14 @@ class DivergenceTest : public ::testing::Test {
     }
     return nodes;
   }
+  // The nodes that are told to record their replica as damaged, after which it is rebuilt.
+  std::vector<uint64_t> Outvoted() {
+    std::vector<uint64_t> nodes;
+    for (const auto& [node, orders] : Decide().orders) {
+      if (orders.outvoted_size() > 0) nodes.push_back(node);
+    }
+    return nodes;
+  }
   bool Alarm(const std::string& part) {
     v1::StatusResponse status = DescribeHealth(metadata_, seen_, {}, 1, {1});
     for (const std::string& alarm : balancer_.disputes().Alarms(Metadata()))
@@ -77,48 +88,35 @@ class DivergenceTest : public ::testing::Test {
 
 using Nodes = std::vector<uint64_t>;
 
-TEST_F(DivergenceTest, TheOneThatDiffersFromTwoThatAgreeIsRebuilt) {
+TEST_F(DivergenceTest, TheOneThatDiffersFromTwoThatAgreeIsOutvoted) {
   Form(3);
   for (uint64_t node = 1; node <= 3; ++node) Holds(node, 10, 5);
-  EXPECT_EQ(Rebuilt(), Nodes{});
+  EXPECT_EQ(Outvoted(), Nodes{});
   EXPECT_FALSE(Alarm("differs from the majority"));
   Holds(1, 20, 6);
   Holds(2, 20, 7);
-  EXPECT_EQ(Rebuilt(), Nodes{}) << "who is right is not known before the third reports";
+  EXPECT_EQ(Outvoted(), Nodes{}) << "who is right is not known before the third reports";
   EXPECT_TRUE(Alarm("no majority agrees"));
   Holds(3, 20, 6);
-  EXPECT_EQ(Rebuilt(), Nodes{2});
+  EXPECT_EQ(Outvoted(), Nodes{2});
   EXPECT_TRUE(Alarm("differs from the majority"));
   const Decision decision = Decide();
-  const v1::RebuildReplica& order = decision.orders.at(2).rebuild(0);
+  const v1::RebuildReplica& order = decision.orders.at(2).outvoted(0);
   EXPECT_EQ(order.partition(), Partition());
   EXPECT_EQ(order.replica(), ReportOn(2).replica());
   EXPECT_EQ(order.hash().index(), 20u);
   EXPECT_EQ(order.hash().hash(), 7u);
 }
 
-TEST_F(DivergenceTest, ALeaderAloneAgainstItsFollowersIsTheOneThatIsRebuilt) {
+TEST_F(DivergenceTest, ALeaderAloneAgainstItsFollowersIsTheOneThatIsOutvoted) {
   Form(3);
   ReportOn(1).set_leads(true);
   ReportOn(1).set_term(2);
   Holds(1, 20, 7);
   Holds(2, 20, 6);
   Holds(3, 20, 6);
+  EXPECT_EQ(Outvoted(), Nodes{1});
   EXPECT_EQ(Rebuilt(), Nodes{}) << "a node refuses to rebuild a leader";
-  ReportOn(2).set_leads(true);
-  ReportOn(2).set_term(3);
-  EXPECT_EQ(Rebuilt(), Nodes{1});
-}
-
-TEST_F(DivergenceTest, NobodyIsRebuiltWhileAnotherReplicaIsNotWell) {
-  // The group would count on one replica of three.
-  Form(3);
-  Holds(1, 20, 7);
-  Holds(2, 20, 6);
-  Holds(3, 20, 6);
-  ReportOn(3).set_failure("its state is being rebuilt from its peers");
-  EXPECT_EQ(Rebuilt(), Nodes{});
-  EXPECT_TRUE(Alarm("being rebuilt"));
 }
 
 // A file of its state that the scrub of this node can't read.
@@ -128,6 +126,7 @@ class BadFileTest : public DivergenceTest {
     for (uint64_t each = 1; each <= metadata_.nodes().size(); ++each) {
       ReportOn(each).set_leads(each == node);
       ReportOn(each).set_term(2);
+      ReportOn(each).set_verified(each == node);
     }
     ReportOn(node).clear_members();
     for (const v1::Replica& replica : metadata_.partitions().begin()->second.wish()) {
@@ -199,7 +198,7 @@ TEST_F(DivergenceTest, WithoutAMajorityThereIsAnAlarmAndNothingElse) {
   Form(2);
   Holds(1, 20, 7);
   Holds(2, 20, 6);
-  EXPECT_EQ(Rebuilt(), Nodes{});
+  EXPECT_EQ(Outvoted(), Nodes{});
   EXPECT_TRUE(Alarm("no majority agrees"));
 }
 
@@ -208,7 +207,7 @@ TEST_F(DivergenceTest, DifferentIndexesAreNotCompared) {
   Holds(1, 20, 7);
   Holds(2, 21, 6);
   Holds(3, 22, 5);
-  EXPECT_EQ(Rebuilt(), Nodes{});
+  EXPECT_EQ(Outvoted(), Nodes{});
   EXPECT_FALSE(Alarm("different data"));
 }
 

@@ -200,6 +200,7 @@ TEST(Formation, APlanOfALostDiskIsNotTakenWhenItArrivesLate) {
     late.set_coordinator(1);
     late.set_incarnation(71);
     late.set_formed(true);
+    *late.mutable_versions() = VersionsMessage({});
     late.mutable_plan()->set_formation(5);
     for (const uint64_t incarnation :
          {uint64_t{71}, (*identity)->identity().incarnation(), uint64_t{73}}) {

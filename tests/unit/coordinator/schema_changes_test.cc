@@ -47,6 +47,7 @@ class SchemaChangesTest : public CatalogFixture {
       EXPECT_EQ(directive.table().schema_version(), table().schema_version());
       EXPECT_EQ(directive.table().settings(), "");
       partitions.push_back(directive.partition());
+      for (const uint64_t more : directive.more_partitions()) partitions.push_back(more);
     }
     return partitions;
   }
