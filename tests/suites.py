@@ -95,6 +95,7 @@ NEED_TCP_TIMES = ("*.ARequestKnowsItsWaitInTheSocket*", "*.ACallerThatWantsNoRep
 # gRPC shares containers with our code but does not update their poisoning, and it keeps memory until the exit.
 BESIDE_GRPC = "env ASAN_OPTIONS=allow_user_poisoning=0:detect_leaks=0"
 PLUG_INS = ["client/python/", "client/javascript/", "client/board/", "standalone/agent/", "tests/cluster/sdk_cache/"]
+PYTHON_KEY_VALUE = "python_calls python_retries python_faults python_secured python_installed"
 PACKAGES = ["deploy/release", "deploy/packaging/", "cmake/install.cmake", "tests/packages/"]
 CORE = ["replication/", "node/", "coordinator/", "client/cache/", "client/routing/"]
 # These suites lead the rotation. Only a slow machine with an empty compiler cache lacks the time for them.
@@ -157,7 +158,17 @@ SUITES = [
     Suite("cluster", "Real processes under faults, moves, upgrades and lost machines",
           [*scripts("cluster/core", without="limits smoke"), *scripts("cluster/tables"), *scripts("cluster/faults"),
            *scripts("cluster/scaling", without="growth scaling volume"), *scripts("cluster/compat"),
-           *scripts("cluster/key_value")], 600, "sdks", FULL, waits=True),
+           *scripts("cluster/key_value", without=f"{PYTHON_KEY_VALUE} go_client stubs")], 600, "sdks", FULL,
+          waits=True),
+    Suite("key-value-python", "Python's buckets, watches and locks: faults, forks, security and the manual",
+          scripts("cluster/key_value", PYTHON_KEY_VALUE, python=DEBIAN_PYTHON), 300, "sdks packaging haproxy", FULL,
+          waits=True, reads_whole_tree=True, own_files=ANY_FILE),
+    Suite("key-value-go", "Go's buckets, watches and locks: races, security, the manual and the scheduler's example",
+          scripts("cluster/key_value", "go_client", python=DEBIAN_PYTHON), 400, "sdks packaging go haproxy", FULL,
+          waits=True, reads_whole_tree=True, own_files=ANY_FILE),
+    Suite("key-value-stubs", "The examples on stubs of kv.proto, in JavaScript and Java",
+          scripts("cluster/key_value", "stubs"), 60, "sdks java", FULL, waits=True, reads_whole_tree=True,
+          own_files=["examples/key-value-", "proto/ringleader/kv/"]),
     Suite("cluster-load", "Real processes with much data, growth, bad input and full disks",
           [*scripts("cluster/scaling", "volume scaling"), *scripts("cluster/core", "limits")], 400, "sdks", ALL,
           waits=True, group="faults"),
@@ -207,23 +218,23 @@ SUITES = [
           [*scripts("cluster/nemesis_parts"),
            ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
             "split,kill,pause,partition,one-way,client-pause,client-partition", "--seed", "1"]],
-          200, "sdks network", FULL, waits=True, exclusive=True),
+          200, "sdks network go packaging", FULL, waits=True, exclusive=True),
     Suite("nemesis-sdks", "Four SDKs at their defaults count exactly, behind a balancer that cuts connections",
           [["python3", "tests/cluster/nemesis", "--minutes", "2", "--sdks", "--partitions", "0", "--faults",
-            "split,kill,pause", "--seed", "1"]], 300, "sdks network go java", ALL, waits=True, alone=True,
-          group="clients"),
+            "split,kill,pause", "--seed", "1"]], 300, "sdks network go java packaging", ALL, waits=True,
+          alone=True, group="clients"),
     Suite("nemesis-overload", "Overload beside slow disks and sick nodes, from one partition and with eight",
           [["python3", "tests/cluster/nemesis", "--minutes", "2", "--overload", "2", "--partitions", partitions,
             "--faults", "split,slow,loss,delay,link,pause", "--seed", "1"] for partitions in ("0", "8")],
-          600, "sdks network", ALL, waits=True, alone=True, group="faults"),
+          600, "sdks network go packaging", ALL, waits=True, alone=True, group="faults"),
     Suite("nemesis-disk", "Random faults with data beyond the caches on a modelled disk, and 16 reported cores",
           [["python3", "tests/cluster/nemesis", "--minutes", "2", "--slow-disk", "--keys", "500",
             "--faults", "split,kill,pause,partition,client-pause,client-partition", "--seed", "1"]],
-          300, "sdks network", ALL, waits=True, alone=True, group="faults"),
+          300, "sdks network go packaging", ALL, waits=True, alone=True, group="faults"),
     Suite("nemesis-fleet", "Random faults with 50 more caching clients; some are of RING_TEST_OLD_BIN if that is set",
           [["python3", "tests/cluster/nemesis", "--minutes", "2", "--fleet", "50", "--keys", "200", "--no-gateways",
             "--faults", "split,kill,pause,partition,client-pause,client-partition", "--seed", "1"]],
-          300, "sdks network", ALL, waits=True, exclusive=True, group="faults"),
+          300, "sdks network go packaging", ALL, waits=True, exclusive=True, group="faults"),
 
     Suite("unit-core", "The other unit tests of replication, storage, placement and the cache", [], 60,
           units=Units("core", without="first")),

@@ -43,7 +43,7 @@ class RedisBatchTest : public testing::Test {
       return found == items_.end() ? std::nullopt : std::optional(found->second);
     };
     const std::optional<BatchEffects> effects =
-        RunBatch(transaction, {now_ms_, now_ms_, owns, read, true, true, true});
+        RunBatch(transaction, {now_ms_, now_ms_, owns, read});
     if (!effects.has_value()) return kDeclined;
     for (const data::v1::Request& action : effects->actions) {
       if (action.has_put())
