@@ -75,13 +75,13 @@ class ServersTest(unittest.TestCase):
                                       PATH=f"{BIN}:{os.environ['PATH']}", **variables))
 
     def test_one_process(self) -> None:
-        self.check("Calls|Fencing", variables_of(self.enterContext(OneProcess())))
+        self.check("^Test(Calls|Fencing)", variables_of(self.enterContext(OneProcess())))
 
     def test_a_secured_cluster_at_a_coordinator_a_gateway_and_the_balancer(self) -> None:
         cluster = self.enterContext(Cluster(nodes=1, partitions=2, replicas=1, secure=True))
         for address in (cluster.coordinators, Gateway(cluster, "gateway").start().grpc, start_balancer(cluster)):
             with self.subTest(address):
-                self.check("Calls|Secured", {**cluster.client_environment(), "RING_COORDINATORS": address})
+                self.check("^Test(Calls|Secured)", {**cluster.client_environment(), "RING_COORDINATORS": address})
 
 
 class InstalledTest(unittest.TestCase):
@@ -98,7 +98,8 @@ class InstalledTest(unittest.TestCase):
         (folder / "main.go").write_text(source)
         go("mod", "init", name, folder=folder)
         go("mod", "edit", f"-replace={GO_IMPORT}=../ringleader-go", folder=folder)
-        go("get", f"{GO_IMPORT}/kv@v0.0.0", folder=folder)
+        go("get", f"{GO_IMPORT}@v0.0.0", folder=folder)
+        go("mod", "tidy", folder=folder)
         go("build", "-race", folder=folder)
         return folder / name
 

@@ -83,7 +83,7 @@ type KeyValueClient interface {
 	// Lists and deletes the keys of a prefix. It is a series of writes, so a repeated call runs again.
 	DeletePrefix(ctx context.Context, in *DeletePrefixRequest, opts ...grpc.CallOption) (*DeletePrefixResponse, error)
 	// Stores a key that lives while its owner renews it. Call it again with `is_renewal` after each third of the term.
-	// A renewal fails with FAILED_PRECONDITION if another client has written the key.
+	// A renewal stores a missing key again, and fails with FAILED_PRECONDITION if another client has put the key.
 	Keep(ctx context.Context, in *KeepRequest, opts ...grpc.CallOption) (*Done, error)
 	// A watch sends the current state, and then later ones. It may skip states, and always ends on the newest. The stream
 	// ends with an error if the server cannot read; call again, and compare the new state with the last one.
@@ -91,7 +91,8 @@ type KeyValueClient interface {
 	// Needs an ordered bucket, and a prefix of up to 32 MiB.
 	WatchPrefix(ctx context.Context, in *WatchPrefixRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchPrefixResponse], error)
 	// Waits in the queue of a lock, and sends a message each second. The last message is an offer, which Renew must
-	// accept within 3 seconds. Fails with FAILED_PRECONDITION after `wait_ms`.
+	// accept within 3 seconds. Fails with FAILED_PRECONDITION after `wait_ms`. When another waiter seems dead, the stream
+	// ends with UNAVAILABLE; call again with the last place.
 	Lock(ctx context.Context, in *LockRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[LockResponse], error)
 	// The caller holds the lock for `term_ms` from the moment at which it sent its last successful Renew, and never
 	// longer. Call it after each third of the term. Fails with FAILED_PRECONDITION if the lock or the offer is lost.
@@ -350,7 +351,7 @@ type KeyValueServer interface {
 	// Lists and deletes the keys of a prefix. It is a series of writes, so a repeated call runs again.
 	DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error)
 	// Stores a key that lives while its owner renews it. Call it again with `is_renewal` after each third of the term.
-	// A renewal fails with FAILED_PRECONDITION if another client has written the key.
+	// A renewal stores a missing key again, and fails with FAILED_PRECONDITION if another client has put the key.
 	Keep(context.Context, *KeepRequest) (*Done, error)
 	// A watch sends the current state, and then later ones. It may skip states, and always ends on the newest. The stream
 	// ends with an error if the server cannot read; call again, and compare the new state with the last one.
@@ -358,7 +359,8 @@ type KeyValueServer interface {
 	// Needs an ordered bucket, and a prefix of up to 32 MiB.
 	WatchPrefix(*WatchPrefixRequest, grpc.ServerStreamingServer[WatchPrefixResponse]) error
 	// Waits in the queue of a lock, and sends a message each second. The last message is an offer, which Renew must
-	// accept within 3 seconds. Fails with FAILED_PRECONDITION after `wait_ms`.
+	// accept within 3 seconds. Fails with FAILED_PRECONDITION after `wait_ms`. When another waiter seems dead, the stream
+	// ends with UNAVAILABLE; call again with the last place.
 	Lock(*LockRequest, grpc.ServerStreamingServer[LockResponse]) error
 	// The caller holds the lock for `term_ms` from the moment at which it sent its last successful Renew, and never
 	// longer. Call it after each third of the term. Fails with FAILED_PRECONDITION if the lock or the offer is lost.
