@@ -15,6 +15,7 @@ constexpr double kProvisionedBurstSeconds = 300;
 constexpr double kOnDemandBurstSeconds = 1;
 constexpr double kCapacityRetryMinMs = 20;
 constexpr double kCapacityRetryMaxMs = 1000;
+constexpr size_t kAdmittedAttemptsMax = 256;
 
 }  // namespace
 
@@ -87,12 +88,22 @@ std::optional<data::v1::Response> CapacityLimits::CheckRead(uint64_t id,
   return Check(id, table, &Share::reads);
 }
 
-std::optional<data::v1::Response> CapacityLimits::CheckWrite(const model::TableSchema& table) {
+std::optional<data::v1::Response> CapacityLimits::CheckWrite(const model::TableSchema& table,
+                                                             absl::string_view attempt) {
   MutexLock lock(mutex_);
+  const auto is_same = [&](const auto& each) {
+    return each.first == table.id && each.second == attempt;
+  };
+  if (!attempt.empty() && std::any_of(admitted_.rbegin(), admitted_.rend(), is_same))
+    return std::nullopt;
   for (const model::IndexSchema& index : table.global_indexes) {
     if (auto refusal = Check(index.id, &table, &Share::writes)) return refusal;
   }
-  return Check(table.id, &table, &Share::writes);
+  std::optional<data::v1::Response> refusal = Check(table.id, &table, &Share::writes);
+  if (refusal.has_value() || attempt.empty()) return refusal;
+  if (admitted_.size() == kAdmittedAttemptsMax) admitted_.pop_front();
+  admitted_.emplace_back(table.id, attempt);
+  return std::nullopt;
 }
 
 void CapacityLimits::ChargeRead(uint64_t id, uint64_t bytes, double factor) {

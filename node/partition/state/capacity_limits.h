@@ -8,8 +8,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include "common/async/token_bucket.h"
 #include "common/base/mutex.h"
@@ -37,7 +40,9 @@ class CapacityLimits {
   // The refusal takes its names from `table`.
   std::optional<data::v1::Response> CheckRead(uint64_t id,
                                               const model::TableSchema* table = nullptr);
-  std::optional<data::v1::Response> CheckWrite(const model::TableSchema& table);
+  // All parts of one `attempt` of a transaction pass if its first does, as in a single partition.
+  std::optional<data::v1::Response> CheckWrite(const model::TableSchema& table,
+                                               absl::string_view attempt = {});
   // `factor` is 0.5 for an eventually consistent read and 2 in a transaction.
   void ChargeRead(uint64_t id, uint64_t bytes, double factor);
   void ChargeWrite(const model::TableSchema& table, const data::v1::Capacity& units, double factor);
@@ -68,6 +73,8 @@ class CapacityLimits {
   std::atomic<bool> is_active_ = false;
   Mutex mutex_;
   std::map<uint64_t, Share> shares_ ABSL_GUARDED_BY(mutex_);
+  // The newest attempts that have passed, each with its table.
+  std::deque<std::pair<uint64_t, std::string>> admitted_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace ringleader

@@ -89,7 +89,8 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
   CapacityLimits* const capacity = context_.CapacityOf(action);
   std::optional<data::v1::Request> measured;
   if (capacity != nullptr) {
-    if (auto refusal = capacity->CheckWrite(table.schema)) {
+    const absl::string_view attempt = step == nullptr ? absl::string_view() : step->attempt();
+    if (auto refusal = capacity->CheckWrite(table.schema, attempt)) {
       evaluated.rejection = Rejection(*std::move(refusal), Evaluation::Kind::kRefused);
       return absl::OkStatus();
     }

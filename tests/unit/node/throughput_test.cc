@@ -48,6 +48,20 @@ TEST_F(ThroughputTest, AdmittedUnitsStayWithinRateBurstAndDebt) {
   EXPECT_GT(limits_.TakeDemand()[1].reads, 31'000);
 }
 
+TEST_F(ThroughputTest, TheFirstPartOfATransactionDoesNotThrottleItsOthers) {
+  model::TableSchema table;
+  table.id = 1;
+  Share(1, 0, 100, /*provisioned=*/false);
+  data::v1::Capacity part;
+  part.set_table_units(25);
+  for (int partition = 0; partition < 4; ++partition) {
+    ASSERT_FALSE(limits_.CheckWrite(table, "first").has_value());
+    limits_.ChargeWrite(table, part, 2);
+  }
+  EXPECT_TRUE(limits_.CheckWrite(table, "second").has_value());
+  EXPECT_TRUE(limits_.CheckWrite(table).has_value());
+}
+
 TEST_F(ThroughputTest, AGlobalIndexWithoutCapacityThrottlesItsTable) {
   model::TableSchema table;
   table.id = 1;
