@@ -174,6 +174,20 @@ bool Partition::FlushForSplit() {
   return WaiterElapsed(*flushed_for_split_, now) >= kFlushTime;
 }
 
+// The files of level 0 span all tokens, so both children would keep them, and then purge them key
+// by key. Each replica empties that level once for a split, if it holds much.
+bool Partition::IsEmptyingLevelZero() {
+  constexpr uint64_t kSharedBytesMax = 8 << 20;
+  Store& store = state_.store();
+  if (store.reclaimer() == nullptr || IsDiskTight()) return false;
+  if (emptied_for_split_ != split_awaits_compaction_) {
+    if (store.Measure().bytes[0] + replay_bytes() <= kSharedBytesMax) return false;
+    emptied_for_split_ = split_awaits_compaction_;
+    store.reclaimer()->RequestLevelZero();
+  }
+  return !store.reclaimer()->IsIdle();
+}
+
 // A split adds three files to level 0, which both children inherit. With too many, their writes
 // would be paced, and their creation would wait for a compaction while the range serves nothing.
 // Compactions that always lag must not prevent the split that would cure them.
@@ -186,6 +200,7 @@ bool Partition::IsCompactedForSplit() {
       WaiterElapsed(*split_awaits_compaction_, now) > 6 * kCalmAwaitedFor)
     split_awaits_compaction_ = now;
   const bool has_waited = WaiterElapsed(*split_awaits_compaction_, now) >= kCalmAwaitedFor;
+  if (!has_waited && IsEmptyingLevelZero()) return false;
   const int own_flushes = flushed_for_split_.has_value() ? 1 : 0;
   return state_.store().LevelZeroFiles() <= (has_waited ? kFilesMax : kCalmFilesMax) + own_flushes;
 }

@@ -132,6 +132,7 @@ class Partition : public replication::StateMachine {
   void Purge(const ReplicaPointer& replica);
   void EndForSplit();
   bool FlushForSplit();
+  bool IsEmptyingLevelZero();
   bool IsCompactedForSplit();
   void ReportSoon() const;
   void TendFailure(const ReplicaPointer& replica, const Instant& now);
@@ -159,6 +160,7 @@ class Partition : public replication::StateMachine {
   const Instant opened_ = context_.Now();
   std::optional<Instant> flushed_for_split_;
   std::optional<Instant> split_awaits_compaction_;  // since when
+  std::optional<Instant> emptied_for_split_;        // that time, once level 0 was requested
   bool ever_measured_ = false;
   bool is_purge_posted_ = false;
 };

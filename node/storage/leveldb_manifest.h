@@ -14,7 +14,10 @@
 #define RINGLEADER_NODE_STORAGE_LEVELDB_MANIFEST_H_
 
 #include <cstddef>
+#include <optional>
+#include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
 
 namespace ringleader {
@@ -29,6 +32,12 @@ bool IsManifestIntact(absl::string_view content);
 // are. A later record in its place, which a write that went astray may leave there, is as whole,
 // and LevelDB would open a database of that one's files only.
 bool BeginsWithAllFiles(absl::string_view content);
+
+// Returns the MANIFEST without the table files whose first and last key pass `is_dropped`. Returns
+// nothing if there is no such file, or if a record is damaged.
+std::optional<std::string> WithoutTableFiles(
+    absl::string_view content,
+    absl::FunctionRef<bool(absl::string_view first, absl::string_view last)> is_dropped);
 
 }  // namespace ringleader
 

@@ -1,6 +1,7 @@
 #include "node/storage/reclaimer.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "common/base/mutex.h"
@@ -19,6 +20,8 @@ constexpr uint64_t kLongRunDeletesPerSample = 128;
 // A range is compacted when at least this much, and a quarter of the range, is deleted.
 constexpr uint64_t kDeletedBytesMin = 256 << 10;
 constexpr uint64_t kLiveBytesPerDeleted = 4;
+// While the deletes go on, it must free as much as it rewrites, unless the disk is nearly full.
+constexpr uint64_t kLiveBytesPerDeletedSoFar = 2;
 // Deletes come in bursts, so a range is judged this long after its first one.
 constexpr Duration kDeletesSettle = std::chrono::seconds(5);
 constexpr size_t kQueuedRangesMax = 1 << 16;
@@ -51,6 +54,14 @@ void CompactFully(leveldb::DB& database, const model::KeyRange& range) {
   const leveldb::Slice start = SliceOf(range.start);
   const leveldb::Slice limit = SliceOf(last);
   database.CompactRange(&start, &limit);
+}
+
+// Only level 0 has the first key, so CompactRange goes no deeper. Each other file of that level has
+// the store's state, which lies between the two keys. Neither can exist.
+void EmptyLevelZero(leveldb::DB& database) {
+  const leveldb::Slice first("\0", 1);
+  if (!database.Delete({}, first).ok() || !database.Delete({}, "\2").ok()) return;
+  database.CompactRange(&first, &first);
 }
 
 }  // namespace
@@ -86,7 +97,7 @@ Reclaimer::~Reclaimer() {
 
 bool Reclaimer::IsIdle() const {
   MutexLock lock(running_->mutex);
-  return queue_.empty() && running_->phase == Running::Phase::kIdle;
+  return queue_.empty() && !empties_level_zero_ && running_->phase == Running::Phase::kIdle;
 }
 
 bool Reclaimer::IsCompacting() const {
@@ -133,7 +144,7 @@ void Reclaimer::Request(const model::KeyRange& range) {
   }
 }
 
-void Reclaimer::QueueWorthwhile() {
+void Reclaimer::QueueWorthwhile(uint64_t free_bytes) {
   const Instant now = clock_.Now();
   for (auto next = deleted_.begin(); next != deleted_.end();) {
     const auto current = next++;
@@ -141,7 +152,11 @@ void Reclaimer::QueueWorthwhile() {
     if (deleted.bytes < kDeletedBytesMin || WaiterElapsed(deleted.since, now) < kDeletesSettle)
       continue;
     deleted.since = now;
-    if (deleted.bytes * kLiveBytesPerDeleted < BytesOf(deleted.keys)) continue;
+    const uint64_t bytes = BytesOf(deleted.keys);
+    const bool goes_on = std::exchange(deleted.judged_count, deleted.count) != deleted.count;
+    const bool may_wait = goes_on && free_bytes > bytes + kPieceBytes;
+    if (deleted.bytes * (may_wait ? kLiveBytesPerDeletedSoFar : kLiveBytesPerDeleted) < bytes)
+      continue;
     queue_.push_back(std::move(deleted.keys));
     deleted_.erase(current);
   }
@@ -167,17 +182,20 @@ model::KeyRange Reclaimer::TakePiece(uint64_t bytes_max) {
 }
 
 void Reclaimer::Advance(uint64_t free_bytes) {
-  if (queue_.empty()) QueueWorthwhile();
-  if (queue_.empty() || free_bytes < kReclaimFreeBytesMin ||
+  if (queue_.empty()) QueueWorthwhile(free_bytes);
+  if ((queue_.empty() && !empties_level_zero_) || free_bytes < kReclaimFreeBytesMin ||
       !running_->Change(Running::Phase::kIdle, Running::Phase::kPosted)) {
     return;
   }
-  RARE_BRANCH("store: deleted keys are compacted");
-  executor_.Post([running = running_, &database = database_, &shield = shield_,
-                  piece = TakePiece(std::min(kPieceBytes, free_bytes / 4))] {
+  std::optional<model::KeyRange> piece;
+  if (!std::exchange(empties_level_zero_, false)) {
+    RARE_BRANCH("store: deleted keys are compacted");
+    piece = TakePiece(std::min(kPieceBytes, free_bytes / 4));
+  }
+  executor_.Post([running = running_, &database = database_, &shield = shield_, piece] {
     if (!running->Change(Running::Phase::kPosted, Running::Phase::kCompacting)) return;
     shield.SetRaised(true);
-    CompactFully(database, piece);
+    piece.has_value() ? CompactFully(database, *piece) : EmptyLevelZero(database);
     shield.SetRaised(false);
     running->Change(Running::Phase::kCompacting, Running::Phase::kIdle);
   });

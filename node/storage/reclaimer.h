@@ -3,8 +3,8 @@
 //
 // The reclaimer tracks where the deletes of each table, index and stream lie. It compacts such a
 // range once the deleted bytes are a fair part of it, so the work is proportional to the space that
-// comes back. Compactions run in pieces on an executor of their own, because LevelDB blocks the
-// caller. The tracking is in memory only.
+// comes back. While the deletes go on, that part is larger. Compactions run in pieces on an
+// executor of their own, because LevelDB blocks the caller. The tracking is in memory only.
 //
 // Threads: the store's.
 #ifndef RINGLEADER_NODE_STORAGE_RECLAIMER_H_
@@ -43,10 +43,12 @@ class Reclaimer {
   // Queues a range of items or stream records. Each bound must be a key or be at most
   // kKeyPrefixBytes long.
   void Request(const model::KeyRange& range);
+  // Makes the next piece flush the memtable and empty level 0, whose files span all keys.
+  void RequestLevelZero() { empties_level_zero_ = true; }
   // Starts the next piece if none is running. `free_bytes` is the free space on the disk.
   void Advance(uint64_t free_bytes);
 
-  bool has_work() const { return !queue_.empty() || !deleted_.empty(); }
+  bool has_work() const { return empties_level_zero_ || !queue_.empty() || !deleted_.empty(); }
   // Returns true if no requested range is waiting or being compacted.
   bool IsIdle() const;
   // Returns true while the destructor would wait.
@@ -60,10 +62,11 @@ class Reclaimer {
     uint64_t bytes = 0;
     uint64_t sampled_bytes = 0;  // of the newest sample
     Instant since;
+    uint64_t judged_count = 0;  // at that time
   };
 
   uint64_t BytesOf(const model::KeyRange& range) const;
-  void QueueWorthwhile();
+  void QueueWorthwhile(uint64_t free_bytes);
   model::KeyRange TakePiece(uint64_t bytes_max);
 
   leveldb::DB& database_;
@@ -73,6 +76,7 @@ class Reclaimer {
   const std::shared_ptr<Running> running_;
   std::map<std::string, Deleted, std::less<>> deleted_;  // by key space and id
   std::deque<model::KeyRange> queue_;
+  bool empties_level_zero_ = false;
 };
 
 }  // namespace ringleader

@@ -230,6 +230,12 @@ class Store {
   bool compacts_ = place_.compacts;
 };
 
+// Removes the table files that lie wholly within one of the ranges from a captured database that
+// nobody has open. The ranges may still have keys afterwards, also deleted and overwritten ones.
+// The change is durable once the database has been opened.
+absl::Status DropTableFiles(FileSystem& files, absl::string_view directory,
+                            const std::vector<model::KeyRange>& ranges);
+
 // Reads all of a file of a captured database and checks it: tables block by block, a MANIFEST
 // record by record. DATA_LOSS: damaged. Any thread.
 absl::Status CheckStoreFile(const StorePlace& place, absl::string_view path);

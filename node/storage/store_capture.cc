@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/status.h"
+#include "common/probes/rare_branches.h"
 #include "node/storage/leveldb_manifest.h"
 #include "node/storage/store.h"
 
@@ -114,6 +115,25 @@ absl::Status Store::CheckFileSizes() {
     check(current, UINT64_MAX);
   }
   return result;
+}
+
+// LevelDB writes a new MANIFEST when it opens, and removes the files that it does not name.
+absl::Status DropTableFiles(FileSystem& files, absl::string_view directory,
+                            const std::vector<model::KeyRange>& ranges) {
+  ASSIGN_OR_RETURN(const std::string current,
+                   ReadFile(files, JoinPath(directory, "CURRENT"), kCurrentBytesMax));
+  const std::string path = JoinPath(directory, absl::StripSuffix(current, "\n"));
+  ASSIGN_OR_RETURN(const std::string edits, ReadFile(files, path, kManifestBytesMax));
+  const auto is_inside = [&ranges](absl::string_view first, absl::string_view last) {
+    return std::ranges::any_of(ranges, [&](const model::KeyRange& range) {
+      return range.Contains(first) && range.Contains(last);
+    });
+  };
+  const std::optional<std::string> fewer = WithoutTableFiles(edits, is_inside);
+  if (!fewer.has_value()) return absl::OkStatus();
+  RARE_BRANCH("split: a child drops foreign files");
+  RETURN_IF_ERROR(files.RemoveFile(path));
+  return WriteCopy(files, path, *fewer, /*syncs=*/false);
 }
 
 absl::Status CheckStoreFile(const StorePlace& place, absl::string_view path) {

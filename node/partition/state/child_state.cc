@@ -31,7 +31,7 @@ void DeleteForeignTransactions(const TransactionState& transactions, const model
 
 }  // namespace
 
-// Foreign items and stream records are too many to delete here. The child purges them later.
+// The child leaves out the files that hold only foreign keys, and purges the other such keys later.
 absl::Status StageChild(const PartitionState& parent, const StorePlace& place,
                         const ChildPlan& plan, const std::string& directory) {
   const std::optional<Seal>& seal = parent.seal();
@@ -45,6 +45,11 @@ absl::Status StageChild(const PartitionState& parent, const StorePlace& place,
     DamageRecord inherited(place.file_system, directory);
     damage.is_outvoted() ? inherited.NoteOutvoted()
                          : inherited.NoteUnreadable(absl::DataLossError("its parent is damaged"));
+  } else {
+    const bool is_upper = plan.range.first == seal->token;
+    RETURN_IF_ERROR(DropTableFiles(
+        place.file_system, directory,
+        parent.ForeignRanges(plan.range, is_upper ? LastSequenceOf(seal->index) : 0)));
   }
   StorePlace staging = place;
   staging.compacts = false;

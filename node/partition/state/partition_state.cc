@@ -72,22 +72,26 @@ absl::Status PartitionState::LoadSplits() {
   if (absl::IsNotFound(bytes.status())) return absl::OkStatus();
   RETURN_IF_ERROR(bytes.status());
   ASSIGN_OR_RETURN(lineage_, DecodeLineage(*bytes));
-  const model::TokenRange own = stored().range.value_or(model::TokenRange());
-  for (const uint64_t id : UsedIds()) {
-    if (own.first > 0) foreign_.push_back(model::TableRange(id, {0, own.first - 1}));
-    if (own.last < UINT64_MAX)
-      foreign_.push_back(model::TableRange(id, {own.last + 1, UINT64_MAX}));
-  }
+  foreign_ = ForeignRanges(stored().range.value_or(model::TokenRange()), foreign_sequence());
   if (foreign_sequence() != 0) {
-    for (const auto& [stream, last] : streams_) {
-      foreign_.push_back(
-          {StreamRecordKey(stream, 0), StreamRecordKey(stream, foreign_sequence() + 1)});
-    }
     std::erase_if(streams_,
                   [this](const auto& stream) { return stream.second <= foreign_sequence(); });
   }
   purger_.Postpone(foreign_);
   return absl::OkStatus();
+}
+
+std::vector<model::KeyRange> PartitionState::ForeignRanges(const model::TokenRange& own,
+                                                           uint64_t foreign_sequence) const {
+  std::vector<model::KeyRange> ranges;
+  for (const uint64_t id : UsedIds()) {
+    if (own.first > 0) ranges.push_back(model::TableRange(id, {0, own.first - 1}));
+    if (own.last < UINT64_MAX) ranges.push_back(model::TableRange(id, {own.last + 1, UINT64_MAX}));
+  }
+  if (foreign_sequence == 0) return ranges;
+  for (const auto& [stream, last] : streams_)
+    ranges.push_back({StreamRecordKey(stream, 0), StreamRecordKey(stream, foreign_sequence + 1)});
+  return ranges;
 }
 
 std::vector<uint64_t> PartitionState::UsedIds() const {

@@ -75,6 +75,9 @@ class PartitionState {
   std::vector<model::KeyRange> UnreachableRanges() const;
   // Returns the ranges that may hold data of the other child of a split.
   const std::vector<model::KeyRange>& foreign_ranges() const { return foreign_; }
+  // Returns those of a child that has these tokens, and the stream records after that sequence.
+  std::vector<model::KeyRange> ForeignRanges(const model::TokenRange& own,
+                                             uint64_t foreign_sequence) const;
   // Returns the ids of the live tables, indexes and stamps that may have keys here.
   std::vector<uint64_t> UsedIds() const;
 

@@ -9,6 +9,7 @@
 #include "node/storage/leveldb_overrides.h"
 #include "node/storage/leveldb_slice.h"
 #include "node/storage/split_records.h"
+#include "tests/simulation/env/simulation.h"
 #include "tests/unit/node/store_fixture.h"
 
 namespace ringleader {
@@ -194,6 +195,49 @@ TEST_F(DeletedKeysTest, DeletesThatPileUpAreCompactedWithoutARequest) {
       [this] { return !store_->reclaimer()->has_work() && store_->reclaimer()->IsIdle(); });
   EXPECT_LT(store_->ApproximateBytes(), 150'000U);
   EXPECT_TRUE(store_->Get(ItemKey(1, 900)).ok());
+}
+
+TEST_F(DeletedKeysTest, AThirdOfARangeIsCompactedOnlyAfterTheDeletesEnd) {
+  simulation::Simulation simulation(1);
+  const simulation::SimulatedClock clock(simulation, 1);
+  FlushShield shield;
+  Reclaimer reclaimer(store_->database(), shield, *reclaims_, clock);
+  for (uint64_t i = 0; i < 3000; ++i) Put(ItemKey(1, i), 1000);
+  store_->database().CompactRange(nullptr, nullptr);
+  for (uint64_t i = 0; i < 3000; i += 3) reclaimer.Deleting(ItemKey(1, i));
+  for (const bool has_ended : {false, true}) {
+    simulation.RunFor(std::chrono::seconds(6));
+    reclaimer.Advance(UINT64_MAX);
+    EXPECT_EQ(reclaimer.has_work(), !has_ended);
+  }
+  while (!reclaimer.IsIdle()) BlockFor(std::chrono::milliseconds(5));
+}
+
+TEST_F(DeletedKeysTest, ACopyLosesOnlyTheFilesOfAForeignRange) {
+  constexpr uint64_t kItems = 24'000;
+  for (uint64_t i = 0; i < kItems; ++i) {
+    Put(ItemKey(1, i * 7919 % kItems), 1000);
+    if (i % 60 == 0) ASSERT_TRUE(Write(*store_, store_->state().applied.last.index + 1).ok());
+  }
+  store_->reclaimer()->RequestLevelZero();
+  ReclaimUntil([this] { return store_->reclaimer()->IsIdle(); });
+  EXPECT_EQ(store_->LevelZeroFiles(), 0);
+  for (const bool is_upper : {false, true}) {
+    const std::string directory = is_upper ? "/upper" : "/lower";
+    ASSERT_TRUE(disk_.CreateDirectory(directory).ok());
+    ASSERT_TRUE(store_->Capture(directory).ok());
+    const model::TokenRange lower{0, kItems / 2 - 1};
+    const model::TokenRange upper{kItems / 2, UINT64_MAX};
+    ASSERT_TRUE(
+        DropTableFiles(disk_, directory, {model::TableRange(1, is_upper ? lower : upper)}).ok());
+    const std::unique_ptr<Store> child = Open(directory);
+    EXPECT_LT(child->ApproximateBytes(), store_->ApproximateBytes() * 0.8);
+    ExpectPrefix(*child);
+    for (uint64_t i = 0; i < kItems / 2; ++i) {
+      const std::string key = ItemKey(1, is_upper ? kItems / 2 + i : i);
+      ASSERT_EQ(child->Get(key).value_or("missing"), store_->Get(key).value());
+    }
+  }
 }
 
 TEST(SplitRecordsTest, TheirBytesDoNotChange) {
