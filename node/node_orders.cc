@@ -9,9 +9,9 @@
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "common/base/status.h"
 #include "common/encryption/encrypted_file_system.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "model/item_codec.h"
 #include "node/membership/order_fence.h"
 #include "node/membership/statistics_report.h"
@@ -81,12 +81,25 @@ void Node::TakeClusterVersion(uint32_t version) {
   registry_.SetClusterVersion(version);
 }
 
+absl::Status Node::OpenOlderData() {
+  const uint32_t stored = registry_.cluster_version();
+  if (stored != 0 && stored < options_.versions.oldest) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the cluster version cannot be stored in ", options_.data,
+                     ". Check that the disk has room, and start the node again"));
+  }
+  RETURN_IF_ERROR(OpenRuntime());
+  guard_->BeginCheck();
+  return absl::OkStatus();
+}
+
 bool Node::Registered(const coordinator::v1::RegisterResponse& response) {
   background_.statistics.ForgetReports();
   if (identity_.node != 0) {
     if (response.node() == identity_.node && response.formation() == identity_.formation) {
       TakeClusterVersion(response.cluster_version());
-      const absl::Status checked = guard_->Registered(response.progress());
+      absl::Status checked = runtime_ == nullptr ? OpenOlderData() : absl::OkStatus();
+      if (checked.ok()) checked = guard_->Registered(response.progress());
       if (checked.ok()) {
         OpenGateIfAllowed();
       } else {
@@ -219,12 +232,9 @@ coordinator::v1::NodeReport Node::Report() {
     coordinator::v1::ReplicaReport* const of_replica = report.add_replicas();
     ReportReplica(*replica, of_replica);
     if (of_replica->leads()) ReportTables(replica->group(), of_replica);
-    if (of_replica->leads() && with_statistics)
-      AddStatistics(background_.statistics, registry_, *of_replica);
+    if (of_replica->leads() && with_statistics) AddStatistics(background_.statistics, *of_replica);
     if (replica->view().stands) report.set_disk_stalled(true);
   }
-  if (!HasFeature(registry_.cluster_version(), feature::kSmallReports))
-    background_.statistics.ForgetReports();
   for (const auto& [group, why] : runtime_->damaged()) {
     coordinator::v1::ReplicaReport* damaged = report.add_replicas();
     damaged->set_partition(group);

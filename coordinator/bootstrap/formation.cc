@@ -8,14 +8,11 @@
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
-#include "common/process/features.h"
 #include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {
 namespace {
 
-// For a cluster whose version cannot record FormationPlan.splits_for_nodes.
-constexpr uint32_t kPartitionsWithoutGrowth = 64;
 // The node of the same process calls this coordinator first, as soon as it has opened its data.
 constexpr Duration kOwnNodeWaitMax = std::chrono::seconds(30);
 
@@ -233,6 +230,8 @@ void Formation::Answered(uint64_t coordinator, const v1::HelloResponse& response
     FormIfAllAgree();
     return;
   }
+  if (VersionsOf(response.versions()).newest < options_.versions.oldest)
+    return failed_(absl::FailedPreconditionError(OldClusterAdvice(options_.versions.oldest)));
   if (const absl::Status status = ValidatePlan(response.plan()); !status.ok()) {
     LogError("coordinator ", coordinator - 1,
              " sent an invalid bootstrap plan: ", status.ToString());
@@ -266,10 +265,8 @@ void Formation::FormIfAllAgree() {
   plan.set_formation(random_.Next() | 1);
   plan.add_incarnations(identity_.identity().incarnation());
   for (const auto& [id, peer] : peers_) plan.add_incarnations(peer.incarnation);
-  plan.set_splits_for_nodes(options_.partitions == 0 &&
-                            HasFeature(versions.newest, feature::kResizing));
-  plan.set_partitions(options_.partitions != 0 ? options_.partitions : kPartitionsWithoutGrowth);
-  if (plan.splits_for_nodes()) plan.set_partitions(1);
+  plan.set_splits_for_nodes(options_.partitions == 0);
+  plan.set_partitions(std::max(options_.partitions, 1U));
   plan.set_replicas(options_.replicas);
   plan.set_cluster_version(versions.newest);
   CHECK_OK(ValidatePlan(plan));
@@ -286,7 +283,7 @@ void Formation::FoundForRestore() {
   plan.add_incarnations(identity_.identity().incarnation());
   plan.set_partitions(1);
   plan.set_replicas(kReplicasMax);
-  plan.set_cluster_version(std::min(options_.versions.newest, feature::kMetadataCopies.version));
+  plan.set_cluster_version(options_.versions.newest);  // the restore sets that of the copy
   v1::RejoinResponse place;
   place.set_coordinator(1);
   place.set_replica(1);

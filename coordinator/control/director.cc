@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
-#include "common/process/features.h"
 #include "coordinator/control/leader_route.h"
 #include "coordinator/control/node_reports.h"
+#include "coordinator/control/opening.h"
 #include "coordinator/health/health.h"
 #include "coordinator/health/process_checks.h"
 #include "coordinator/health/replica_lag.h"
@@ -127,7 +127,7 @@ void Director::Tick() {
   ++ticks_;
   FollowRoster();
   if (ticks_ % kVerdictTicks == 0) UpdateVerdict();
-  if (store_.leads()) {
+  if (store_.leads() && !store_.is_outdated()) {
     UpdateLags(store_.metadata(), clock_.Now(), observations_);
     Decide();
     SendCopies();
@@ -182,7 +182,7 @@ void Director::ActSoon() {
 void Director::Decide() {
   if (commands_under_way_ > 0) return;  // it would decide the same again
   const Instant now = clock_.Now();
-  if (!store_.metadata().formed() || !store_.is_settled()) return;
+  if (!store_.metadata().formed() || !store_.is_settled() || store_.is_outdated()) return;
   if (!store_.suspension().empty() && !store_.metadata().partitions().empty()) return;
   Decision decision = balancer_.Decide(store_.metadata(), observations_, now);
   size_t proposed = 0;
@@ -216,9 +216,7 @@ void Director::SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Insta
 }
 
 bool Director::SendCopy(Attendance& attendance) {
-  if (!attendance.keeps_copy ||
-      !HasFeature(store_.metadata().cluster_version(), feature::kMetadataCopies))
-    return true;
+  if (!attendance.keeps_copy) return true;
   if (!copies_.Refresh([this] { return Addresses(); })) return false;
   if (attendance.copy_revision == copies_.revision()) return true;
   if (!attendance.call->Send(copies_.OrdersAfter(attendance.copy_revision))) return false;
@@ -250,8 +248,7 @@ void Director::SendWallTime() {
   wall_time_sent_ = now;
   v1::NodeOrders orders;
   orders.set_wall_time_us(clock_.WallMicros());
-  if (HasFeature(store_.metadata().cluster_version(), feature::kRegionRepair))
-    *orders.mutable_expiry_limits() = expiry_limits_;
+  *orders.mutable_expiry_limits() = expiry_limits_;
   // This tick's directives may still be queued. A full queue drops the message, which only pauses
   // expiry.
   for (const auto& [node, attendance] : attendances_) {
@@ -283,9 +280,7 @@ void Director::SendProbes() {
   for (const auto& [id, stream] : store_.metadata().streams().all()) {
     if (stream.discarded()) orders.mutable_discarded()->add_ids(id);
   }
-  if (HasFeature(store_.metadata().cluster_version(), feature::kBarredNodes))
-    orders.mutable_barred()->mutable_ids()->Add(verdict_->barred().begin(),
-                                                verdict_->barred().end());
+  orders.mutable_barred()->mutable_ids()->Add(verdict_->barred().begin(), verdict_->barred().end());
   for (auto& [node, attendance] : attendances_) {
     if (ticks_ < attendance.probed_tick + kProbeTicks || attendance.call->queued_bytes() > 0)
       continue;
@@ -297,9 +292,7 @@ void Director::SendProbes() {
 
 uint64_t Director::ProgressOf(uint64_t node) const {
   const v1::NodeRecord* record = store_.metadata().FindNode(node);
-  // Below this version a node may run an older build for a while, which keeps no counter.
-  if (record == nullptr || !HasFeature(store_.metadata().cluster_version(), feature::kNodeProgress))
-    return 0;
+  if (record == nullptr) return 0;
   const auto seen = observations_.find(node);
   return std::max(record->progress(), seen == observations_.end() ? 0 : seen->second.progress);
 }
@@ -392,6 +385,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
     return call->Finish(absl::InvalidArgumentError("a report of too many replicas"));
   if (!store_.suspension().empty() && !store_.metadata().partitions().empty())
     return call->Finish(absl::UnavailableError(store_.suspension()));
+  if (store_.is_outdated()) return call->Finish(absl::UnavailableError(OutdatedReason(store_)));
   if (store_.metadata().FindNode(report.node()) == nullptr)
     return call->Finish(absl::NotFoundError(absl::StrCat("there is no node ", report.node())));
   Attendance& attendance = attendances_[report.node()];
@@ -487,6 +481,11 @@ v1::StatusResponse Director::DescribeHealth(bool with_round_trips) const {
   if (const auto group = store_.replica())
     AddTolerance(store_.metadata(), observations_, group->view(), health);
   if (!store_.suspension().empty()) health.add_alarms(store_.suspension());
+  if (store_.is_outdated()) {
+    health.clear_alarms();  // they would only show that no node reports
+    health.add_alarms(OutdatedReason(store_));
+    return health;
+  }
   AddUsage(store_.metadata(), observations_, statistics_, health);
   AddLags(store_.metadata(), observations_, health);
   for (std::string& warning : ClockWarnings()) health.add_warnings(std::move(warning));
@@ -526,6 +525,7 @@ void Director::Watch(uint64_t watcher, std::shared_ptr<Call> call,
     call->Finish(absl::UnavailableError("this coordinator does not know the cluster yet"));
     return;
   }
+  if (store_.is_outdated()) return call->Finish(absl::UnavailableError(OutdatedReason(store_)));
   if (request.formation() != 0 && request.formation() != metadata.plan().formation()) {
     // Coordinators without partitions may be about to recover the watcher's cluster.
     call->Finish(absl::Status(metadata.partitions().empty() ? absl::StatusCode::kUnavailable
@@ -561,7 +561,7 @@ v1::MapUpdate Director::MapSince(uint64_t version, bool takes_splits) const {
 
 void Director::TellFollower() {
   const Metadata& metadata = store_.metadata();
-  if (!follow_map_ || !metadata.formed() || !store_.is_settled()) return;
+  if (!follow_map_ || !metadata.formed() || !store_.is_settled() || store_.is_outdated()) return;
   if (metadata.version() <= followed_version_) return;
   follow_map_(MapSince(followed_version_, /*takes_splits=*/true));
   followed_version_ = metadata.version();
@@ -585,7 +585,7 @@ void Director::EndStaleWatches(const Instant& now) {
 void Director::TellWatchers() {
   const Instant now = clock_.Now();
   EndStaleWatches(now);
-  if (watchers_.empty() || !store_.is_settled()) return;
+  if (watchers_.empty() || !store_.is_settled() || store_.is_outdated()) return;
   const Metadata& metadata = store_.metadata();
   std::map<std::pair<uint64_t, bool>, std::string> updates;  // by the arguments of MapSince
   for (auto& [number, watcher] : watchers_) {

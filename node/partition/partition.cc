@@ -6,7 +6,6 @@
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "node/execution/reads.h"
 #include "node/partition/queue/footprints.h"
 #include "node/partition/state/stream_reads.h"
@@ -43,7 +42,7 @@ Partition::Partition(const PartitionPlace& place, replication::GroupId group,
       group_(group),
       state_(place_, group, std::move(store)),
       requests_(place_, state_),
-      context_{place_, group, state_, requests_},
+      context_{place_, group, state_, requests_, waiters_},
       hasher_(context_),
       usage_(context_),
       reads_(context_, usage_,
@@ -175,6 +174,20 @@ bool Partition::FlushForSplit() {
   return WaiterElapsed(*flushed_for_split_, now) >= kFlushTime;
 }
 
+// The files of level 0 span all tokens, so both children would keep them, and then purge them key
+// by key. Each replica empties that level once for a split, if it holds much.
+bool Partition::IsEmptyingLevelZero() {
+  constexpr uint64_t kSharedBytesMax = 8 << 20;
+  Store& store = state_.store();
+  if (store.reclaimer() == nullptr || IsDiskTight()) return false;
+  if (emptied_for_split_ != split_awaits_compaction_) {
+    if (store.Measure().bytes[0] + replay_bytes() <= kSharedBytesMax) return false;
+    emptied_for_split_ = split_awaits_compaction_;
+    store.reclaimer()->RequestLevelZero();
+  }
+  return !store.reclaimer()->IsIdle();
+}
+
 // A split adds three files to level 0, which both children inherit. With too many, their writes
 // would be paced, and their creation would wait for a compaction while the range serves nothing.
 // Compactions that always lag must not prevent the split that would cure them.
@@ -187,14 +200,13 @@ bool Partition::IsCompactedForSplit() {
       WaiterElapsed(*split_awaits_compaction_, now) > 6 * kCalmAwaitedFor)
     split_awaits_compaction_ = now;
   const bool has_waited = WaiterElapsed(*split_awaits_compaction_, now) >= kCalmAwaitedFor;
+  if (!has_waited && IsEmptyingLevelZero()) return false;
   const int own_flushes = flushed_for_split_.has_value() ? 1 : 0;
   return state_.store().LevelZeroFiles() <= (has_waited ? kFilesMax : kCalmFilesMax) + own_flushes;
 }
 
 void Partition::BeginSeal(const ReplicaPointer& replica, model::Token token, bool by_load) {
-  if (!IsCompactedForSplit() || !FlushForSplit() || leader_ == nullptr ||
-      !HasFeature(place_.registry.cluster_version(), feature::kSplits))
-    return;
+  if (!IsCompactedForSplit() || !FlushForSplit() || leader_ == nullptr) return;
   const model::TokenRange range = *state().range;
   if (token == 0) {
     const auto median = by_load ? usage_.MedianOfLoad() : usage_.MedianOfBytes();
@@ -411,10 +423,6 @@ LeaseGate::Refusal Partition::TryGrant(const Turn& turn, const CacheFill& fill,
   // How large the item is is not known yet: a lane of which half is free has room for any.
   if (!place_.cache_sessions->HasRoom(fill.session, 0)) return LeaseGate::Refusal::kLaneFull;
   if (!place_.cache_sessions->MayGrant()) return LeaseGate::Refusal::kHolders;
-  // An older build stops at an era, or ignores that of a collection.
-  const Feature& needed =
-      fill.request.has_query() ? feature::kCachedQueries : feature::kCachedItems;
-  if (!HasFeature(place_.registry.cluster_version(), needed)) return LeaseGate::Refusal::kOff;
   if (leader_ == nullptr) return LeaseGate::Refusal::kOff;
   // A grant cannot be parked. The plain read loads the blocks, so the next fill gets a lease.
   if (state_.store().ReadsWait() && !state_.store().IsInMemory(FootprintOf(fill.request, state_)))

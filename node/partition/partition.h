@@ -24,6 +24,7 @@
 #include "node/partition/state/range_hasher.h"
 #include "node/partition/state/replica_integrity.h"
 #include "node/partition/state/usage_meter.h"
+#include "node/partition/state/waiter_table.h"
 #include "replication/state_machine.h"
 
 namespace ringleader {
@@ -131,6 +132,7 @@ class Partition : public replication::StateMachine {
   void Purge(const ReplicaPointer& replica);
   void EndForSplit();
   bool FlushForSplit();
+  bool IsEmptyingLevelZero();
   bool IsCompactedForSplit();
   void ReportSoon() const;
   void TendFailure(const ReplicaPointer& replica, const Instant& now);
@@ -140,6 +142,7 @@ class Partition : public replication::StateMachine {
   const replication::GroupId group_;
   PartitionState state_;
   AdmittedRequests requests_;
+  WaiterTable waiters_{place_, requests_};
   const ReplicaContext context_;
   RangeHasher hasher_;
   UsageMeter usage_;
@@ -157,6 +160,7 @@ class Partition : public replication::StateMachine {
   const Instant opened_ = context_.Now();
   std::optional<Instant> flushed_for_split_;
   std::optional<Instant> split_awaits_compaction_;  // since when
+  std::optional<Instant> emptied_for_split_;        // that time, once level 0 was requested
   bool ever_measured_ = false;
   bool is_purge_posted_ = false;
 };

@@ -330,9 +330,9 @@ TEST(CacheFaultsTest, ALeaderThatNobodyRelievesGrantsAgain) {
   RunMaintained(world, 1, seconds(1));
   client.Fill("b");
   client.Run(milliseconds(50));
-  EXPECT_EQ(client.gate().counts().holders, 0u);
+  EXPECT_EQ(client.gate().counts().holders, 1u) << "the revoked one, which does not acknowledge";
   RunMaintained(world, 1, seconds(10));
-  client.Hold("a");
+  client.Hold("b");
 }
 
 // Protects grants from an entry that closes all eras and is committed late: as long as it may be,
@@ -372,6 +372,7 @@ class SessionStream {
   void SendOpen() {
     cache::v1::ToNode open;
     open.mutable_open()->set_client(77);
+    open.mutable_open()->set_takes_revocations(true);
     Send(open);
   }
   void Send(const cache::v1::ToNode& frame) { handler_->OnMessage(frame.SerializeAsString()); }
@@ -432,6 +433,17 @@ TEST(CacheFaultsTest, AStreamOpensOnce) {
   SessionStream never(world, {}, /*opens=*/false);
   never.Send(WithRelease(1));
   EXPECT_TRUE(never.is_over());
+}
+
+// Protects the readers of an older client, which would ignore a revocation and serve stale items.
+TEST(CacheFaultsTest, AClientThatTakesNoRevocationsGetsNoSession) {
+  PartitionWorld world(71, 1);
+  world.CreatePartition(1);
+  SessionStream old(world, {}, /*opens=*/false);
+  cache::v1::ToNode open;
+  open.mutable_open()->set_client(77);
+  old.Send(open);
+  EXPECT_TRUE(old.is_over());
 }
 
 // Protects admission, and writes' rules: the lane brings reads of items and nothing else.
