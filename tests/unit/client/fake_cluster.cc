@@ -4,6 +4,7 @@
 #include "client/routing/map.h"
 #include "client/routing/request_key.h"
 #include "common/base/check.h"
+#include "common/process/cluster_version.h"
 #include "model/item_codec.h"
 
 namespace ringleader::client {
@@ -186,6 +187,7 @@ coordinator::v1::MapUpdate FakeCluster::Map(bool complete) const {
   coordinator::v1::MapUpdate update;
   update.set_formation(99);
   update.set_version(version_);
+  update.set_cluster_version(kClusterVersionNewest);
   update.set_complete(complete);
   for (uint64_t node = 1; node <= kNodes; ++node) {
     auto* description = update.add_nodes();

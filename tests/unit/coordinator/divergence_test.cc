@@ -133,6 +133,7 @@ class BadFileTest : public DivergenceTest {
       v1::Replica& member = *ReportOn(node).add_members();
       member = replica;
       member.set_voter(true);
+      ReportOn(node).add_caught_up(replica.id());
     }
   }
   bool IsTransferred(uint64_t from) {

@@ -264,7 +264,6 @@ TEST_F(DataDoorTest, OnlyOneWorkerWaitsForANodeThatTheGatewayCannotReach) {
   options_.coordinators = {"detours:7000"};
   Start(/*with_map=*/false);
   coordinator::v1::MapUpdate map = cluster_.Map(true);
-  map.set_cluster_version(kClusterVersionNewest);
   map.clear_coordinators();
   for (const Door& door : doors_) door.door->ApplyMap(map, [] {});
   const auto detours = doors_[1].endpoint->Listen("detours:7000", &doors_[1].door->detours());
