@@ -217,7 +217,7 @@ TEST_F(DeletedKeysTest, ACopyLosesOnlyTheFilesOfAForeignRange) {
   constexpr uint64_t kItems = 24'000;
   for (uint64_t i = 0; i < kItems; ++i) {
     Put(ItemKey(1, i * 7919 % kItems), 1000);
-    if (i % 60 == 0) ASSERT_TRUE(Write(*store_, store_->state().applied.last.index + 1).ok());
+    if (i % 60 == 0) CHECK_OK(Write(*store_, store_->state().applied.last.index + 1));
   }
   store_->reclaimer()->RequestLevelZero();
   ReclaimUntil([this] { return store_->reclaimer()->IsIdle(); });
