@@ -3,6 +3,7 @@
 import { ApiError, describeTable, dynamodb, listTables, serverTimeMs } from "./api.js";
 import { element, fill, find, formatTime, note, table } from "./dom.js";
 import { button, offer, reporting } from "./forms.js";
+import { formatValue } from "./notation.js";
 import { ifAllowed, keepFresh } from "./page.js";
 import { decodeBytes, storedText } from "./text.js";
 
@@ -22,6 +23,7 @@ const valueCard = find("bucket-value", HTMLElement);
 const nextPage = find("bucket-next", HTMLButtonElement);
 /** Whether each table is a bucket, since the page was opened. @type {Map<string, boolean>} */
 const verdicts = new Map();
+let isAnyTableHidden = false;
 /** What the page is to show. @type {{name?: string, wanted: string, start?: unknown, key?: string}} */
 let position = { wanted: "" };
 /** @type {Item[]} */
@@ -39,7 +41,8 @@ export async function isBucket({ TableName, TableStatus, KeySchema, AttributeDef
 }
 
 /** @param {Item} item */
-const valueOf = ({ value }) => (value?.B === undefined ? value?.S ?? value?.N ?? "" : decodeBytes(value.B));
+const valueOf = ({ value }) =>
+  (!value ? "" : value.B === undefined ? value.S ?? formatValue(value) : decodeBytes(value.B));
 
 /** @param {Item} item */
 function hasExpired({ expires }) {
@@ -108,6 +111,7 @@ async function listBuckets() {
       if (described.TableStatus === "ACTIVE") verdicts.set(name, await isBucket(described));
     }).catch((error) => {
       if (!(error instanceof ApiError) || !error.isRefusal && error.type !== "ResourceNotFoundException") throw error;
+      isAnyTableHidden ||= error.isRefusal;
       verdicts.set(name, false);
     })));
   return names?.filter((name, i) => verdicts.get(name) ?? i >= DESCRIBED_TABLES_MAX);
@@ -119,8 +123,10 @@ const refresh = keepFresh("buckets", async () => {
   const { name } = position;
   offer(choice, "Choose a bucket…", buckets ?? (name ? [name] : []), name);
   if (!name) {
-    fill("bucket-keys", note(buckets ? "No bucket was found. `ringctl kv put BUCKET KEY VALUE` creates one."
-      : "You may not list the tables. Add a bucket's name to the address, as in #buckets/settings."));
+    fill("bucket-keys", note(
+      !buckets ? "You may not list the tables. Add a bucket's name to the address, as in #buckets/settings."
+        : isAnyTableHidden ? "You may not describe some tables, which may be buckets. Ask for dynamodb:DescribeTable."
+          : "No bucket was found. `ringctl kv put BUCKET KEY VALUE` creates one."));
     return REFRESH_MS_PER_READ;
   }
   const described = await describeTable(name);
@@ -140,6 +146,7 @@ function moveTo(next) {
 export function openBuckets(name) {
   position = { name, wanted: prefix.value = "" };
   verdicts.clear();
+  isAnyTableHidden = false;
   valueCard.hidden = nextPage.hidden = true;
   fill("bucket-keys");
 }

@@ -150,6 +150,22 @@ function testDialogs() {
     await page.locator("#backup-table option", { hasText: "pets" }).waitFor({ state: "attached" });
     assert.equal(await page.inputValue("#backup-table"), "");
   }, { timezoneId: "Asia/Tokyo" });
+
+  pageTest("dialogs: a user who may back up only one table does so in S3, and sees each refusal", async (page) => {
+    await openAs(page, "saver", "backups/salaries");
+    await shows(page, "#schedule-list", /Access denied.*ListJobs/);
+    await page.locator("#backup-list > *").waitFor();
+    await page.fill("#backup-name", "saved");
+    await page.click("text=Create backup");
+    await shows(page, "#action-error", /Access denied.*CreateBackup.*salaries/);
+    await page.evaluate(() => { location.hash = "backups/pets"; });
+    await until(async () => await page.inputValue("#backup-table") === "pets");
+    await page.click("text=Create backup");
+    await shows(page, "#backup-list tr", /^savedpetsavailable/);
+    assert.equal(await page.locator("#backup-list tr", { hasText: "saved" }).count(), 1);
+    await press(page.locator("#backup-list tr", { hasText: "saved" }), "Restore");
+    await submit(page, {}, /Access denied.*RestoreTableFromBackup/);
+  });
 }
 
 export function testEditor() {

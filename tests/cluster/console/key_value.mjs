@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { control, dynamodb, MARKUP, OPEN, pageTest, picture, press, ringctl, shows } from "./harness.mjs";
+import { control, dynamodb, MARKUP, OPEN, openAs, pageTest, picture, press, ringctl, shows } from "./harness.mjs";
 
 const column = (page, list, title) => page.locator(`${list} td[data-title=${title}]`).allTextContents();
 
@@ -13,6 +13,7 @@ export function testKeyValue() {
     const put = (key, attributes) =>
       dynamodb("PutItem", { TableName: "ordered", Item: { bucket: { S: "keys" }, key: { S: key }, ...attributes } });
     await Promise.all([put("web/2", { value: { B: "/wBh" } }), put("web/3", { value: { N: "7" } }),
+      put("web/5", { value: { L: [{ BOOL: true }] } }),
       put("web/4", { value: { S: "gone" }, expires: { N: String(Math.floor(Date.now() / 1000) - 60) } }),
       ...Array.from({ length: 60 }, (_, i) => put(`db/${100 + i}`, { value: { S: "x".repeat(300) } }))]);
 
@@ -30,7 +31,7 @@ export function testKeyValue() {
     await page.fill("#bucket-prefix", "web/");
     await press(page.locator("#bucket-form"), "List keys");
     await shows(page, "#bucket-keys tr:first-child", "web/1");
-    assert.deepEqual(await column(page, "#bucket-keys", "Value"), [MARKUP, "\\xff\\x00a", "7"]);
+    assert.deepEqual(await column(page, "#bucket-keys", "Value"), [MARKUP, "\\xff\\x00a", "7", "[true]"]);
     assert.equal(await page.locator("main img, main script").count(), 0);
     await picture(page, "buckets");
     await page.selectOption("#bucket-name", "hashed");
@@ -38,6 +39,13 @@ export function testKeyValue() {
     await page.goto(`${OPEN}/console/#buckets/music`);
     await shows(page, "#error", "music is not a bucket");
     for (const name of ["hashed", "ordered"]) control("table", "delete", name);
+  });
+
+  pageTest("buckets: only a user who may describe the tables is told that there is none", async (page) => {
+    await openAs(page, "namer", "buckets");
+    await shows(page, "#bucket-keys", "You may not describe some tables");
+    await openAs(page, "root", "buckets");
+    await shows(page, "#bucket-keys", "No bucket was found. ringctl kv put BUCKET KEY VALUE creates one.");
   });
 
   pageTest("a lock shows its holder, and its waiters in their order", async (page) => {
