@@ -105,7 +105,8 @@ Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> ne
     network_ = WithReadReports(std::move(network_), clock, [this, sent = ReadCounts()]() mutable {
       const CacheStatistics now = cached_->statistics();
       const ReadCounts before = std::exchange(sent, {now.hits, now.misses});
-      return ReadCounts{now.hits - before.hits, now.misses - before.misses};
+      return ReadCounts{now.hits - before.hits, now.misses - before.misses,
+                        cached_->memory().hits_by_table().Take()};
     });
   }
   router_ = std::make_unique<Router>(options, *network_, *executor_, clock, random.Fork());

@@ -24,9 +24,15 @@ class ReadReporter {
     reported_ = now;
     const ReadCounts counts = take_();
     cache::v1::ToNode message;
-    if (counts.hits + counts.misses == 0 || !message.ParseFromString(frame)) return;
+    if (counts.hits + counts.misses == 0 && counts.table_hits.empty()) return;
+    if (!message.ParseFromString(frame)) return;
     message.set_hits(message.hits() + counts.hits);
     message.set_misses(message.misses() + counts.misses);
+    for (const auto& [table, hits] : counts.table_hits) {
+      cache::v1::TableHits& added = *message.add_table_hits();
+      added.set_table_id(table);
+      added.set_hits(hits);
+    }
     frame = message.SerializeAsString();
   }
 

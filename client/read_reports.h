@@ -1,10 +1,12 @@
-// Reports the hits and misses of an application's cache to the nodes, for the console's chart. The
-// counts travel in frames that the cache sessions send anyway. Gateways report theirs separately.
+// Reports the hits and misses of an application's cache to the nodes, for the console's chart and
+// the metrics. The counts travel in frames that the cache sessions send anyway. Gateways report
+// theirs separately.
 #ifndef RINGLEADER_CLIENT_READ_REPORTS_H_
 #define RINGLEADER_CLIENT_READ_REPORTS_H_
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 
 #include "common/env/clock.h"
@@ -15,6 +17,7 @@ namespace ringleader::client {
 struct ReadCounts {
   uint64_t hits = 0;
   uint64_t misses = 0;
+  std::map<uint64_t, uint64_t> table_hits = {};  // by the table's id
 };
 
 // Returns `network`, whose cache sessions add the result of `take` to a frame about twice a second.

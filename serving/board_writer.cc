@@ -51,11 +51,19 @@ Writer::~Writer() {
 
 std::optional<Claim> Writer::ClaimOf(const client::ItemCache::Loan& loan) {
   MutexLock lock(mutex_);
-  auto found = places_.find(loan.deadline);
-  if (found == places_.end()) {
-    if (places_.size() == kDeadlines) return std::nullopt;
-    if (free_places_.empty()) free_places_.push_back(static_cast<uint32_t>(places_.size()));
-    found = places_.emplace(loan.deadline, free_places_.back()).first;
+  Places& places = places_[loan.deadline];
+  const size_t used = tables_.size() - free_places_.size();
+  // Half of the places are kept for new deadlines, because a hit matters more than its metric.
+  const uint64_t table = used < kDeadlines / 2 || places.contains(loan.table) ? loan.table : 0;
+  auto found = places.find(table);
+  if (found == places.end()) {
+    if (used == kDeadlines) return std::nullopt;
+    if (free_places_.empty()) {
+      free_places_.push_back(static_cast<uint32_t>(tables_.size()));
+      tables_.emplace_back();
+    }
+    found = places.emplace(table, free_places_.back()).first;
+    tables_[found->second] = table;
     free_places_.pop_back();
   }
   Publish(*loan.deadline, found->second);
@@ -69,22 +77,39 @@ std::optional<Claim> Writer::ClaimOfDeadline(const client::ItemCache::Loan& loan
   return Claim{static_cast<uint32_t>(board_.slots - 1), claim->deadline, /*generation=*/0};
 }
 
-// The counters do not show whose hits they are, so any hit counts as a use of all deadlines.
+// The samples may miss a deadline, so any hit counts as a use of all deadlines.
 void Writer::CollectHits() {
   uint64_t hits = 0;
-  for (uint32_t number = 0; number < kCounters; ++number)
-    hits += std::atomic_ref(*board_.counter(number)).exchange(0, std::memory_order_relaxed);
+  for (uint32_t number = 0; number < kCounters; ++number) {
+    const uint64_t counted = std::atomic_ref(*board_.counter(number)).exchange(0);
+    if (counted != 0) DivideHits(number, counted);
+    hits += counted;
+  }
   if (hits == 0) return;
-  collected_hits_ += hits;
-  for (const auto& [weak, place] : places_) {
+  collected_.all += hits;
+  for (const auto& [weak, places] : places_) {
     if (const auto deadline = weak.lock()) deadline->MarkUsed();
   }
 }
 
-uint64_t Writer::TakeAllHits() {
+// The plug-ins of earlier releases leave no samples, so their hits have no table.
+void Writer::DivideHits(uint32_t counter, uint64_t hits) {
+  std::vector<uint64_t> sampled;
+  for (uint32_t place = 0; place < std::min<uint64_t>(hits, kSamples); ++place) {
+    const size_t sample = std::atomic_ref(board_.samples(counter)[place]).exchange(0);
+    if (sample != 0 && sample <= tables_.size()) sampled.push_back(tables_[sample - 1]);
+  }
+  // The shares add up to `hits`. The remainder goes to other samples each time.
+  for (size_t i = 0; i < sampled.size(); ++i) {
+    const uint64_t share = (hits + (collected_.all + i) % sampled.size()) / sampled.size();
+    if (sampled[i] != 0) collected_.by_table[sampled[i]] += share;
+  }
+}
+
+Writer::Hits Writer::TakeAllHits() {
   MutexLock lock(mutex_);
   CollectHits();
-  return std::exchange(collected_hits_, 0);
+  return std::exchange(collected_, {});
 }
 
 std::string Writer::TicketOf(const std::vector<Claim>& claims, Duration expires_boot) const {
@@ -99,7 +124,8 @@ bool Writer::PublishDeadlines() {
   CollectHits();
   for (auto each = places_.begin(); each != places_.end();) {
     const auto deadline = each->first.lock();
-    deadline == nullptr ? free_places_.push_back(each->second) : Publish(*deadline, each->second);
+    for (const auto& [table, place] : each->second)
+      deadline == nullptr ? free_places_.push_back(place) : Publish(*deadline, place);
     each = deadline == nullptr ? places_.erase(each) : std::next(each);
   }
   return !places_.empty();

@@ -48,8 +48,12 @@ class Writer final : public client::ItemCache::Borrowers {
   // if no deadline is left.
   bool PublishDeadlines();
 
+  struct Hits {
+    uint64_t all = 0;
+    std::map<uint64_t, uint64_t> by_table = {};  // by id, from the readers' samples
+  };
   // Returns the hits of all applications since the previous call.
-  uint64_t TakeAllHits();
+  Hits TakeAllHits();
 
   void Recall(uint64_t hash) override;
   void RecallRevoked() override { PublishDeadlines(); }
@@ -62,17 +66,21 @@ class Writer final : public client::ItemCache::Borrowers {
     return static_cast<uint32_t>(hash % board_.entry_slots());
   }
   void CollectHits() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void DivideHits(uint32_t counter, uint64_t hits) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Publish(const client::GrantDeadline& deadline, uint32_t place)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const int descriptor_;
   Board& board_;
   Mutex mutex_;
-  // A strong reference would make the cache's session renew the deadline forever.
-  std::map<std::weak_ptr<const client::GrantDeadline>, uint32_t, std::owner_less<>> places_
+  // A deadline has a place for each table, so that a sample of a place names a table. A strong
+  // reference would make the cache's session renew the deadline forever.
+  using Places = std::map<uint64_t, uint32_t>;
+  std::map<std::weak_ptr<const client::GrantDeadline>, Places, std::owner_less<>> places_
       ABSL_GUARDED_BY(mutex_);
+  std::vector<uint64_t> tables_ ABSL_GUARDED_BY(mutex_);  // of each place that was used; 0: any
   std::vector<uint32_t> free_places_ ABSL_GUARDED_BY(mutex_);
-  uint64_t collected_hits_ ABSL_GUARDED_BY(mutex_) = 0;
+  Hits collected_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace ringleader::board

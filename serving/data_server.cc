@@ -25,8 +25,7 @@ constexpr uint64_t kSmallAnswerBytes = 64 << 10;
 uint64_t BytesOf(const data::v1::Response& answer) { return answer.ByteSizeLong() + kAnswerBytes; }
 
 bool IsRead(const data::v1::Request& request) {
-  return request.has_get() || request.has_query() || request.has_scan() ||
-         request.has_transact_get() || request.has_read_changes() || request.has_search();
+  return TableAccessOf(request) == TableAccess::kRead;
 }
 
 // Before it is parsed, as a parsed request takes a hundred times the two bytes of an empty one.
@@ -249,7 +248,7 @@ class DataServer::ExchangeHandler : public CallHandler {
                           [&server = server_, stream = stream_, bytes, operation, is_read, enters,
                            trace_id, now, table = std::move(table)](data::v1::Response response) {
                             UnderTraceId(trace_id, response, [&] {
-                              server.Record(operation, enters, table.get(), now, response);
+                              server.Record(operation, enters, is_read, table.get(), now, response);
                             });
                             stream->Send(std::move(response), bytes, is_read);
                           }});
@@ -292,8 +291,9 @@ class DataServer::ExecuteHandler : public CallHandler {
          trace_id = pending.request.trace_id(), is_read = IsRead(pending.request),
          enters = client::EntersCluster(pending.request), table = server_.CountsOf(pending.request),
          operation = DataOperation(pending.request.operation_case())](data::v1::Response response) {
-          UnderTraceId(trace_id, response,
-                       [&] { server.Record(operation, enters, table.get(), received, response); });
+          UnderTraceId(trace_id, response, [&] {
+            server.Record(operation, enters, is_read, table.get(), received, response);
+          });
           // Small ones have as much again: callers that don't read large ones must not keep others
           // from reading.
           const uint64_t answers_max = server.options_.all_answers_bytes_max *
@@ -336,12 +336,12 @@ std::shared_ptr<TableCounts> DataServer::CountsOf(const data::v1::Request& reque
   return options_.tables->Find(request);
 }
 
-void DataServer::Record(size_t operation, bool enters, TableCounts* table, const Instant& received,
-                        const data::v1::Response& response) {
+void DataServer::Record(size_t operation, bool enters, bool is_read, TableCounts* table,
+                        const Instant& received, const data::v1::Response& response) {
   const Duration elapsed = HolderElapsed(received, clock_.Now());
   metrics_.Record(operation, static_cast<size_t>(response.error()), elapsed);
-  if (const auto result = table == nullptr ? std::nullopt : TableResultOf(response.error()))
-    table->Record(*result, elapsed);
+  if (const auto result = table == nullptr ? std::nullopt : TableResultOf(response))
+    table->Record(is_read ? TableAccess::kRead : TableAccess::kWrite, *result, elapsed);
   if (enters && elapsed >= client::kSlowRequestMin && options_.on_slow)
     options_.on_slow(operation, elapsed, response);
 }

@@ -89,8 +89,8 @@ class DataServer : public Service {
 
   // Returns the counts of the request's table, or null if the request is not counted here.
   std::shared_ptr<TableCounts> CountsOf(const data::v1::Request& request) const;
-  void Record(size_t operation, bool enters, TableCounts* table, const Instant& received,
-              const data::v1::Response& response);
+  void Record(size_t operation, bool enters, bool is_read, TableCounts* table,
+              const Instant& received, const data::v1::Response& response);
 
   Clock& clock_;
   const DataServerOptions options_;

@@ -25,6 +25,10 @@ inline constexpr uint32_t kCounters = 16;
 inline constexpr uint32_t kCounterBytes = 64;
 inline constexpr uint32_t kReservedSlots = kCounters * kCounterBytes;
 static_assert(kReservedSlots < kSlotsMin);
+// The rest of a counter's line is a uniform sample of the counted claims (reservoir sampling,
+// Vitter 1985). Each sample is the number of a claim's deadline plus 1, or 0.
+inline constexpr uint32_t kSamples = (kCounterBytes - sizeof(uint64_t)) / sizeof(uint16_t);
+static_assert(kDeadlines < UINT16_MAX);
 // These equal kSleepMin and kSleepUncounted of common/env/clock.h.
 inline constexpr int64_t kSleepMinNs = 50000000;
 inline constexpr int64_t kSleepUncountedNs = 1000000000;
@@ -51,6 +55,7 @@ struct Board {
   uint64_t* counter(uint32_t number) {
     return reinterpret_cast<uint64_t*>(hits() + entry_slots() + size_t{number} * kCounterBytes);
   }
+  uint16_t* samples(uint32_t number) { return reinterpret_cast<uint16_t*>(counter(number) + 1); }
 
   uint64_t magic;
   uint64_t id;

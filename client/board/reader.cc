@@ -15,7 +15,7 @@ int64_t ReadNs(clockid_t id) {
 }
 
 // The order is that of ItemCache's lookup: the deadline, the generation, and then the clocks.
-bool Holds(Board& board, const Claim& claim, int64_t expires_boot_ns) {
+bool Holds(Board& board, const Claim& claim, int64_t expires_boot_ns, int64_t& boot_now) {
   if (claim.slot >= board.slots || claim.deadline >= kDeadlines) return false;
   const Deadline& deadline = board.deadlines[claim.deadline];
   const int64_t boot_ns = __atomic_load_n(&deadline.boot_ns, __ATOMIC_ACQUIRE);
@@ -23,7 +23,7 @@ bool Holds(Board& board, const Claim& claim, int64_t expires_boot_ns) {
   const uint64_t generation = __atomic_load_n(&board.generations()[claim.slot], __ATOMIC_ACQUIRE);
   if (generation != claim.generation) return false;
   const int64_t raw_left = raw_ns - ReadNs(CLOCK_MONOTONIC_RAW);
-  const int64_t boot_now = ReadNs(CLOCK_BOOTTIME);
+  boot_now = ReadNs(CLOCK_BOOTTIME);
   const int64_t boot_left = boot_ns - boot_now;
   const bool has_slept = raw_left - boot_left > kSleepMinNs;
   return raw_left > 0 && boot_left > (has_slept ? kSleepUncountedNs : 0) &&
@@ -34,6 +34,35 @@ bool Holds(Board& board, const Claim& claim, int64_t expires_boot_ns) {
 void CountHit(uint8_t* hits) {
   const uint8_t before = __atomic_load_n(hits, __ATOMIC_RELAXED);
   if (before < kHitsMax) __atomic_store_n(hits, before + 1, __ATOMIC_RELAXED);
+}
+
+Claim ClaimAt(const char* ticket, size_t offset) {
+  Claim claim;
+  memcpy(&claim, ticket + offset, sizeof(claim));
+  return claim;
+}
+
+// Returns a number below `bound`, by the finalizer of SplitMix64.
+uint64_t RandomBelow(uint64_t bound, uint64_t seed) {
+  uint64_t mixed = (seed + bound) * 0x9E3779B97F4A7C15;
+  mixed = (mixed ^ (mixed >> 30)) * 0xBF58476D1CE4E5B9;
+  mixed = (mixed ^ (mixed >> 27)) * 0x94D049BB133111EB;
+  return (mixed ^ (mixed >> 31)) % bound;
+}
+
+void CountEntries(Board& board, const char* ticket, uint32_t bytes, uint64_t entries,
+                  uint64_t seed) {
+  const uint32_t counter = static_cast<uint32_t>(sched_getcpu()) % kCounters;
+  uint64_t seen = __atomic_fetch_add(board.counter(counter), entries, __ATOMIC_RELAXED);
+  for (size_t offset = sizeof(TicketHead); offset < bytes; offset += sizeof(Claim)) {
+    const Claim claim = ClaimAt(ticket, offset);
+    if (claim.slot >= board.entry_slots()) continue;
+    const uint64_t place = seen < kSamples ? seen : RandomBelow(seen + 1, seed);
+    ++seen;
+    if (place >= kSamples) continue;
+    __atomic_store_n(&board.samples(counter)[place], static_cast<uint16_t>(claim.deadline + 1),
+                     __ATOMIC_RELAXED);
+  }
 }
 
 bool HasOwnClocks(Board& board) {
@@ -71,15 +100,14 @@ extern "C" int ringleader_board_check(Board* board, const char* ticket, uint32_t
   memcpy(&head, ticket, sizeof(head));
   if (head.board_id != board->id) return 0;
   uint64_t entries = 0;
+  int64_t boot_now = 0;
   for (size_t offset = sizeof(head); offset < bytes; offset += sizeof(Claim)) {
-    Claim claim;
-    memcpy(&claim, ticket + offset, sizeof(claim));
-    if (!Holds(*board, claim, head.expires_boot_ns)) return 0;
+    const Claim claim = ClaimAt(ticket, offset);
+    if (!Holds(*board, claim, head.expires_boot_ns, boot_now)) return 0;
     CountHit(&board->hits()[claim.slot]);
     entries += claim.slot < board->entry_slots() ? 1 : 0;
   }
-  __atomic_fetch_add(board->counter(static_cast<uint32_t>(sched_getcpu()) % kCounters), entries,
-                     __ATOMIC_RELAXED);
+  CountEntries(*board, ticket, bytes, entries, /*seed=*/static_cast<uint64_t>(boot_now));
   return 1;
 }
 

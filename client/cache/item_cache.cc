@@ -50,9 +50,11 @@ constexpr uint64_t kWindowSample = 16;
 // Each invalidation collects the borrowers' hits from so many chains.
 constexpr size_t kSampledChains = 256;
 
-size_t TableSlotOf(absl::string_view key) {
-  return key.size() < model::kKeyPrefixBytes ? 0 : model::TableInKey(key) % ItemCache::kTableSlots;
+uint64_t TableOfCacheKey(absl::string_view key) {
+  return key.size() < model::kKeyPrefixBytes ? 0 : model::TableInKey(key);
 }
+
+size_t TableSlotOf(absl::string_view key) { return TableOfCacheKey(key) % ItemCache::kTableSlots; }
 
 uint64_t HashOf(absl::string_view key) {
   return XXH3_64bits_withSeed(key.data(), key.size(), kHashSeed);
@@ -272,6 +274,8 @@ inline const ItemCache::Entry* ItemCache::Hit(ReadSections::Section& section, ab
   const std::chrono::milliseconds checked_before(MUTANT("deadline-checked-before") ? 100 : 0);
   if (deadline.WasOver(now, stale_max + checked_before)) return nullptr;
   section.Count();
+  if (const uint64_t weight = hits_by_table_.Sample(static_cast<uint64_t>(now.raw.count())))
+    hits_by_table_.Add(TableOfCacheKey(key), weight);
   // A hot entry's line is written a few times only, and then stays shared between processors.
   const uint8_t uses = entry->uses.load(std::memory_order_relaxed);
   if (uses < kUsesMax) entry->uses.store(uses + 1, std::memory_order_relaxed);
@@ -344,7 +348,7 @@ std::optional<ItemCache::Loan> ItemCache::Lend(absl::string_view key) const {
   const uint64_t hash = HashOf(key);
   const Entry* const entry = ShardOf(hash).Find(hash, key);
   if (entry == nullptr || entry->deadline->Load().IsOver(clock_.Now())) return std::nullopt;
-  Loan loan{hash, entry->deadline};
+  Loan loan{.hash = hash, .deadline = entry->deadline, .table = TableOfCacheKey(key)};
   if (entry->kind == Entry::Kind::kItem) loan.item = entry->item().Unpack();
   if (entry->kind == Entry::Kind::kPage)
     loan.page = std::string(entry->value().substr(model::kKeyPrefixBytes));

@@ -32,6 +32,7 @@
 #include "absl/strings/string_view.h"
 #include "client/cache/frequency_sketch.h"
 #include "client/cache/grant_deadline.h"
+#include "client/cache/hits_by_table.h"
 #include "client/cache/read_sections.h"
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
@@ -156,11 +157,13 @@ class ItemCache {
     std::shared_ptr<const GrantDeadline> deadline;
     std::optional<model::Item> item = std::nullopt;
     std::string page = {};
+    uint64_t table = 0;
   };
   // Copies an entry that may be served now, and counts no hit. No change may run concurrently.
   std::optional<Loan> Lend(absl::string_view key) const;
 
   Statistics statistics() const;
+  HitsByTable& hits_by_table() const { return hits_by_table_; }
 
  private:
   struct Entry;
@@ -180,6 +183,7 @@ class ItemCache {
   std::vector<std::unique_ptr<Shard>> shards_;
   using TableHits = std::array<std::atomic<uint32_t>, kTableSlots>;
   TableHits table_hits_{};
+  mutable HitsByTable hits_by_table_;
   bool has_revoked_ = false;  // since DropRevoked
   size_t next_look_ = 0;      // LetGoOfUnused
 };

@@ -26,6 +26,7 @@ const (
 	hitsMax           = 16
 	hitCounters       = 16
 	counterBytes      = 64
+	hitSamples        = 28
 	sleepMinNs        = 50e6
 	sleepUncountedNs  = 1e9
 )
@@ -125,8 +126,8 @@ func (b *board) check(ticket []byte) (nowNs int64, holds bool) {
 
 func (b *board) countHits(claims []byte) {
 	entrySlots, entries := len(b.hits)-hitCounters*counterBytes, uint64(0)
-	for ; len(claims) > 0; claims = claims[16:] {
-		slot := int(binary.LittleEndian.Uint32(claims))
+	for rest := claims; len(rest) > 0; rest = rest[16:] {
+		slot := int(binary.LittleEndian.Uint32(rest))
 		if slot >= entrySlots {
 			continue
 		}
@@ -135,7 +136,21 @@ func (b *board) countHits(claims []byte) {
 			b.hits[slot]++
 		}
 	}
-	atomic.AddUint64((*uint64)(unsafe.Pointer(&b.hits[entrySlots+counterBytes*rand.IntN(hitCounters)])), entries)
+	counter := b.hits[entrySlots+counterBytes*rand.IntN(hitCounters):]
+	seen := atomic.AddUint64((*uint64)(unsafe.Pointer(&counter[0])), entries) - entries
+	// The agent derives each table's hits from a uniform sample of the claims.
+	for ; len(claims) > 0; claims = claims[16:] {
+		if int(binary.LittleEndian.Uint32(claims)) >= entrySlots {
+			continue
+		}
+		place := seen
+		if seen++; place >= hitSamples {
+			place = rand.Uint64N(seen)
+		}
+		if place < hitSamples {
+			binary.LittleEndian.PutUint16(counter[8+2*place:], uint16(binary.LittleEndian.Uint32(claims[4:])+1))
+		}
+	}
 }
 
 func bootNs() int64 {

@@ -245,6 +245,10 @@ CacheStatistics DataDoor::cache_statistics() const {
 
 void DataDoor::Collect(absl::string_view program, MetricSink& sink) const {
   metrics().Collect(sink);
+  for (size_t number = 0; number < caches_; ++number) {
+    for (const auto& [table, hits] : worker(number).cached_reads()->memory().hits_by_table().Take())
+      activity_->tables().AddHits(table, serving::HitPlace::kGateway, hits);
+  }
   activity_->Collect(sink);
   const CacheStatistics cache = cache_statistics();
   const auto name = [program](absl::string_view end) {

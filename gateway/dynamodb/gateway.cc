@@ -99,18 +99,25 @@ data::v1::Subject SubjectOfName(serving::Activity& activity, const std::string& 
   return activity.subjects().Of(named);
 }
 
-// Returns the tables of a batch or a transaction, each once.
-std::vector<std::string> TablesOfBatch(const Field& request) {
-  std::vector<std::string> tables;
+// Returns the tables of a batch or a transaction. Those of statements are added when they run.
+std::shared_ptr<TableErrors> TablesOfBatch(const Field& request) {
+  auto tables = std::make_shared<TableErrors>();
   for (const Field& entry : request["RequestItems"].children)
-    tables.emplace_back(TableNameOf(entry.name));
+    tables->emplace(TableNameOf(entry.name), ErrorType::kNone);
   for (const Field& item : request["TransactItems"].children) {
     for (const Field& action : item.children)
-      tables.emplace_back(TableNameOf(action["TableName"].text));
+      tables->emplace(TableNameOf(action["TableName"].text), ErrorType::kNone);
   }
-  std::ranges::sort(tables);
-  tables.erase(std::unique(tables.begin(), tables.end()), tables.end());
   return tables;
+}
+
+// The statements of one request either all read or all write.
+bool HasSelect(const Field& request) {
+  for (const char* list : {"Statements", "TransactStatements"}) {
+    if (!request[list].children.empty()) return HasSelect(request[list].children.front());
+  }
+  return absl::StartsWithIgnoreCase(absl::StripLeadingAsciiWhitespace(request["Statement"].text),
+                                    "select");
 }
 
 serving::TableResult TableResultOfError(ErrorType error) {
@@ -146,7 +153,8 @@ struct Gateway::Reply {
   access::CallerPtr caller = nullptr;
   std::unique_ptr<access::AuditEvent> event = nullptr;  // to be recorded with the outcome
   std::string table = {};  // a name or an ARN; a guess unless the request has a TableName
-  std::vector<std::string> batch_tables = {};
+  std::shared_ptr<TableErrors> table_errors = nullptr;  // null with a TableName
+  bool has_select = false;
   std::string region = {};  // for the ARNs in an error
   Duration waited{0};       // in its socket and for its admission
   std::optional<RequestAdmission::Ticket> ticket = {};
@@ -453,8 +461,13 @@ void Gateway::Start(const HttpRequest& request, std::string body, Reply reply) {
     reply.response.headers.emplace_back(
         kClusterLabelHeader, ClusterLabel(backend->path().formation(), request.is_tls, prefix));
   }
-  if (const Field& named = (*parsed)["TableName"]) reply.table = named.text;
-  reply.batch_tables = TablesOfBatch(*parsed);
+  if (const Field& named = (*parsed)["TableName"]) {
+    reply.table = named.text;
+  } else {
+    reply.table_errors = TablesOfBatch(*parsed);
+    reply.has_select = HasSelect(*parsed);
+  }
+  std::shared_ptr<TableErrors> table_errors = reply.table_errors;
   reply.region = std::string(RegionOf(request));
   const auto call = std::make_shared<Call>(
       Call{*guarded == nullptr ? *backend : **guarded, *std::move(parsed), reply.region,
@@ -463,7 +476,8 @@ void Gateway::Start(const HttpRequest& request, std::string body, Reply reply) {
              if (!prefix.empty()) result = WithoutPrefix(prefix, result);
              Finish(reply, std::move(result));
            },
-           *guarded, std::string(RegionOf(request, "/dynamodb/aws4_request", "")), sdk});
+           *guarded, std::string(RegionOf(request, "/dynamodb/aws4_request", "")), sdk,
+           std::move(table_errors)});
   const auto run = [call, &route](absl::Status status) {
     if (status.ok()) status = route.operation->run(call);
     if (!status.ok()) call->reply(std::move(status));
@@ -528,12 +542,16 @@ void Gateway::CountForTables(const Reply& reply, ErrorType error, Duration elaps
   const Operation* const operation = reply.route.operation;
   if (reply.backend == nullptr || operation == nullptr || !operation->permission.is_by_requests)
     return;
-  const auto count = [&](absl::string_view table) {
+  const serving::TableAccess access = reply.route.Has(kRepeatable) || reply.has_select
+                                          ? serving::TableAccess::kRead
+                                          : serving::TableAccess::kWrite;
+  const auto count = [&](absl::string_view table, ErrorType worst) {
     if (const auto counts = activity_->tables().Find(table))
-      counts->Record(TableResultOfError(error), elapsed);
+      counts->Record(access, TableResultOfError(worst), elapsed);
   };
-  if (reply.batch_tables.empty()) count(TableNameOf(reply.table));
-  std::ranges::for_each(reply.batch_tables, count);
+  if (reply.table_errors == nullptr || reply.table_errors->empty())
+    return count(TableNameOf(reply.table), error);
+  for (const auto& [table, of_parts] : *reply.table_errors) count(table, std::max(error, of_parts));
 }
 
 // Changes of tables and backups are slow by nature, and would displace the requests for items.

@@ -202,6 +202,9 @@ uint64_t Gateway::connections() const { return counters_->connections; }
 void Gateway::CollectDatabases(MetricSink& sink) const {
   for (int database = 0; tasks_ != nullptr && database < kDatabases; ++database) {
     const DatabaseState& state = shared_->databases[database];
+    const serving::TableCounts& counts = counters_->databases[database];
+    if (state.exists || database == 0 || counts.Weight() > 0)
+      counts.Collect(serving::Subjects::OfRedisKey(database, "").table(), sink);
     if (!state.exists && database != 0) continue;
     const MetricLabels labels = {{"database", std::to_string(database)}};
     std::optional<uint64_t> bytes = state.room.Bytes(kMetricSizeAgeMax, tasks_->clock.Now());

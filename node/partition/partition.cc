@@ -10,6 +10,7 @@
 #include "node/execution/reads.h"
 #include "node/partition/queue/footprints.h"
 #include "node/partition/state/stream_reads.h"
+#include "serving/activity/table_metrics.h"
 
 namespace ringleader {
 namespace {
@@ -31,8 +32,14 @@ bool IsWrite(const data::v1::Request& request) {
 }
 
 bool IsRead(const data::v1::Request& request) {
-  return request.has_get() || request.has_query() || request.has_scan() ||
-         request.has_transact_get() || request.has_read_changes() || request.has_search();
+  return serving::TableAccessOf(request) == serving::TableAccess::kRead;
+}
+
+// A client repeats a failed fill as a plain read, which counts with its own result.
+void CountFill(serving::TableCounts* counts, const Instant& received, const Clock& clock) {
+  if (counts == nullptr) return;
+  counts->Record(serving::TableAccess::kRead, serving::TableResult::kOk,
+                 HolderElapsed(received, clock.Now()));
 }
 
 }  // namespace
@@ -451,6 +458,7 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
   CacheSessions* const sessions = place_.cache_sessions;
   CHECK(sessions != nullptr);
   const Turn turn = BeginTurn(replica);
+  const Clock& clock = place_.store.clock;
   std::vector<PendingRequest> reads;
   uint64_t page_bytes = 0;
   for (CacheFill& fill : fills) {
@@ -469,12 +477,14 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
       sessions->meters().Count(refusal);
       if (refusal == LeaseGate::Refusal::kNone) {
         usage_.Count(fill.request, /*is_write=*/false);
+        CountFill(fill.counts.get(), fill.received, clock);
         continue;
       }
     }
     reads.push_back({std::move(fill.request), fill.received,
                      [sessions, denial, group = group_, session = fill.session,
-                      number = fill.number](data::v1::Response response) {
+                      number = fill.number, counts = std::move(fill.counts),
+                      received = fill.received, &clock](data::v1::Response response) {
                        cache::v1::Event event = FilledEvent(number, std::move(response));
                        // Bulk must not end the session: it can be had elsewhere.
                        if (!sessions->HasRoom(session, event.ByteSizeLong())) {
@@ -482,6 +492,8 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
                              FilledEvent(number, ErrorResponse(data::v1::ERROR_RESOURCE_EXHAUSTED,
                                                                "the cache's lane is full"));
                        }
+                       if (event.filled().response().error() == data::v1::ERROR_NONE)
+                         CountFill(counts.get(), received, clock);
                        event.mutable_filled()->set_denial(denial);
                        sessions->Send(session, group, std::move(event));
                      }});

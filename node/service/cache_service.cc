@@ -105,6 +105,26 @@ class OperatorCall : public CallHandler {
   bool is_asked_ = false;
 };
 
+// The bound keeps a faulty client from overflowing the counters.
+void CountReportedReads(const cache::v1::ToNode& message, CacheMeters& meters,
+                        serving::Activity* activity) {
+  meters.application_hits.Add(std::min(message.hits(), kReportedReadsMax));
+  meters.application_misses.Add(std::min(message.misses(), kReportedReadsMax));
+  if (activity == nullptr) return;
+  for (const cache::v1::TableHits& each : message.table_hits()) {
+    activity->tables().AddHits(each.table_id(), serving::HitPlace::kApplication,
+                               std::min(each.hits(), kReportedReadsMax));
+  }
+}
+
+// Returns the counts of the fill's table, or null if the fill is not counted here.
+std::shared_ptr<serving::TableCounts> ObserveFill(serving::Activity* activity,
+                                                  const data::v1::Request& fill) {
+  if (activity == nullptr || !client::EntersCluster(fill)) return nullptr;
+  activity->Observe(fill, nullptr);
+  return activity->tables().Find(fill);
+}
+
 cache::v1::Event NotHere(const CacheFill& fill) {
   cache::v1::Event event;
   event.mutable_filled()->set_number(fill.number);
@@ -218,9 +238,7 @@ absl::StatusOr<std::unique_ptr<CallHandler>> CacheService::AcceptRelayed(
 }
 
 bool CacheService::Take(CacheSessionId session, const Untaken& untaken, cache::v1::ToNode message) {
-  // The bound keeps a faulty client from overflowing the counters.
-  sessions_.meters().application_hits.Add(std::min(message.hits(), kReportedReadsMax));
-  sessions_.meters().application_misses.Add(std::min(message.misses(), kReportedReadsMax));
+  CountReportedReads(message, sessions_.meters(), options_.activity);
   std::map<replication::GroupId, Share> shares;
   const Instant now = clock_.Now();
   size_t messages = 0, bytes = 0;
@@ -249,10 +267,10 @@ bool CacheService::Take(CacheSessionId session, const Untaken& untaken, cache::v
       return false;
     }
     if (options_.on_fill != nullptr) options_.on_fill(fill.request().table_id());
-    if (options_.activity != nullptr) options_.activity->Observe(fill.request(), nullptr);
+    auto counts = ObserveFill(options_.activity, fill.request());
     Share& share = share_of(fill.request().route().partition(), fill.ByteSizeLong());
-    share.fills.push_back(
-        {session, fill.number(), std::move(*fill.mutable_request()), now, fill.no_grant()});
+    share.fills.push_back({session, fill.number(), std::move(*fill.mutable_request()), now,
+                           fill.no_grant(), std::move(counts)});
   }
   const bool is_crowded = bytes + *untaken_bytes_ > options_.all_bytes_max;
   const size_t bytes_max = is_crowded ? options_.bytes_max / 64 : options_.bytes_max;

@@ -23,9 +23,7 @@ std::vector<uint64_t> TableLatencyBounds() {
           25'000'000, 100'000'000, 500'000'000, 2'500'000'000};
 }
 
-}  // namespace
-
-std::optional<TableResult> TableResultOf(data::v1::Error error) {
+std::optional<TableResult> ResultOfCode(data::v1::Error error) {
   switch (error) {
     case data::v1::ERROR_NONE:
       return TableResult::kOk;
@@ -45,10 +43,31 @@ std::optional<TableResult> TableResultOf(data::v1::Error error) {
   }
 }
 
-TableCounts::TableCounts() : latency_(TableLatencyBounds()) {}
+}  // namespace
 
-void TableCounts::Record(TableResult result, Duration elapsed) {
-  latency_.Observe(elapsed);
+std::optional<TableResult> TableResultOf(const data::v1::Response& response) {
+  if (response.error() != data::v1::ERROR_TRANSACTION_CANCELED)
+    return ResultOfCode(response.error());
+  TableResult worst = TableResult::kClientError;
+  for (const data::v1::Response& action : response.results()) {
+    if (action.error() != data::v1::ERROR_NONE)
+      worst = std::max(worst, ResultOfCode(action.error()).value_or(TableResult::kServerError));
+  }
+  return worst;
+}
+
+TableAccess TableAccessOf(const data::v1::Request& request) {
+  const bool is_read = request.has_get() || request.has_query() || request.has_scan() ||
+                       request.has_transact_get() || request.has_read_changes() ||
+                       request.has_search();
+  return is_read ? TableAccess::kRead : TableAccess::kWrite;
+}
+
+TableCounts::TableCounts()
+    : latency_{StripedHistogram(TableLatencyBounds()), StripedHistogram(TableLatencyBounds())} {}
+
+void TableCounts::Record(TableAccess access, TableResult result, Duration elapsed) {
+  latency_[static_cast<size_t>(access)].Observe(elapsed);
   if (result == TableResult::kOk) {
     successes_.Add();
   } else {
@@ -61,6 +80,7 @@ void TableCounts::Record(TableResult result, Duration elapsed) {
 
 double TableCounts::Weight() const {
   return static_cast<double>(successes_.value() +
+                             hits_[static_cast<size_t>(HitPlace::kApplication)].value() +
                              errors_[static_cast<size_t>(TableResult::kClientError)]) +
          kTroubleWeight * static_cast<double>(troubles_);
 }
@@ -69,16 +89,26 @@ double TableCounts::Weight() const {
 void TableCounts::Collect(const std::string& table, MetricSink& sink) const {
   const auto report = [&](const char* result, uint64_t count) {
     sink.Counter("ringleader_table_requests_total",
-                 "DynamoDB and gRPC requests for each table that entered the cluster here.",
+                 "Requests for each table or Redis database that entered the cluster here.",
                  static_cast<double>(count), {{"table", table}, {"result", result}});
   };
   report("ok", successes_.value());
   report("client_error", errors_[static_cast<size_t>(TableResult::kClientError)]);
   report("throttled", errors_[static_cast<size_t>(TableResult::kThrottled)]);
   report("server_error", errors_[static_cast<size_t>(TableResult::kServerError)]);
-  sink.Histogram("ringleader_table_request_duration_seconds",
-                 "From the arrival of a request for each table to its response.", latency_,
-                 kNanoseconds, {{"table", table}});
+  for (const auto& [access, name] :
+       {std::pair(TableAccess::kRead, "read"), {TableAccess::kWrite, "write"}}) {
+    sink.Histogram("ringleader_table_request_duration_seconds",
+                   "From the arrival of a read or write of each table to its response.",
+                   latency_[static_cast<size_t>(access)], kNanoseconds,
+                   {{"table", table}, {"access", name}});
+  }
+  for (const auto& [place, name] :
+       {std::pair(HitPlace::kApplication, "application"), {HitPlace::kGateway, "gateway"}}) {
+    sink.Counter("ringleader_table_cache_hits_total",
+                 "Items and query pages of each table that a cache has served.",
+                 hits_[static_cast<size_t>(place)], {{"table", table}, {"cache", name}});
+  }
 }
 
 void TableMetrics::ApplyMap(const coordinator::v1::MapUpdate& update) {
@@ -119,7 +149,13 @@ std::shared_ptr<TableCounts> TableMetrics::Find(const data::v1::Request& request
   return CountsOf(first.table_id());
 }
 
+void TableMetrics::AddHits(uint64_t id, HitPlace place, uint64_t hits) {
+  MutexLock lock(mutex_);
+  if (const auto counts = CountsOf(id)) counts->AddHits(place, hits);
+}
+
 void TableMetrics::Collect(const Instant& now, MetricSink& sink) {
+  std::vector<std::string> idle;
   std::vector<std::pair<std::string, std::shared_ptr<TableCounts>>> shown;
   std::vector<std::pair<double, Table*>> ranked;
   {
@@ -128,8 +164,12 @@ void TableMetrics::Collect(const Instant& now, MetricSink& sink) {
     const double decay = std::exp2(-(age / kScoreHalfLife));
     for (const auto& [name, id] : ids_) {
       const auto found = tables_.find(id);
-      if (found == tables_.end() || found->second.counts == nullptr) continue;
+      if (found == tables_.end()) continue;
       Table& table = found->second;
+      if (table.counts == nullptr) {
+        if (idle.size() < kShownMax) idle.push_back(name);
+        continue;
+      }
       const double weight = table.counts->Weight();
       table.score = table.score * decay + (weight - std::exchange(table.weight, weight));
       ranked.emplace_back(
@@ -142,6 +182,9 @@ void TableMetrics::Collect(const Instant& now, MetricSink& sink) {
     }
   }
   for (const auto& [name, counts] : shown) counts->Collect(name, sink);
+  idle.resize(std::min(idle.size(), kShownMax - shown.size()));
+  const TableCounts zeros;
+  for (const std::string& name : idle) zeros.Collect(name, sink);
   sink.Gauge("ringleader_tables_omitted",
              "Tables that have had requests here, and are too quiet to be in ringleader_table_*.",
              static_cast<double>(ranked.size() - shown.size()));

@@ -1,9 +1,9 @@
 // TableMetrics counts the requests of each table where they enter the cluster, for Prometheus.
 //
 // Every table is counted, but a scrape shows at most kShownMax of them: first those whose requests
-// have lately failed, been throttled or been slow, and then the busiest. A table that is shown
-// again continues its counts. Names that are not in the map get no counts, so clients cannot add
-// series.
+// have lately failed, been throttled or been slow, and then the busiest. Idle tables fill the rest
+// with zeros, so that their first requests show in a rate. A table that is shown again continues
+// its counts. Names that are not in the map get no counts, so clients cannot add series.
 //
 // Thread-safe.
 #ifndef RINGLEADER_SERVING_ACTIVITY_TABLE_METRICS_H_
@@ -26,23 +26,30 @@
 namespace ringleader::serving {
 
 enum class TableResult : uint8_t { kClientError, kThrottled, kServerError, kOk };
+enum class TableAccess : uint8_t { kRead, kWrite };
+// A hit in a gateway's cache is also a request, and one in an application's cache is not.
+enum class HitPlace : uint8_t { kApplication, kGateway };
 
-// Returns nothing for an error that only makes the client try another route.
-std::optional<TableResult> TableResultOf(data::v1::Error error);
+// Returns nothing for an error that only makes the client try another route. A canceled transaction
+// has the worst result of its actions.
+std::optional<TableResult> TableResultOf(const data::v1::Response& response);
+TableAccess TableAccessOf(const data::v1::Request& request);
 
 // TableCounts holds the requests of one table.
 class TableCounts {
  public:
   TableCounts();
 
-  void Record(TableResult result, Duration elapsed);
+  void Record(TableAccess access, TableResult result, Duration elapsed);
+  void AddHits(HitPlace place, uint64_t hits) { hits_[static_cast<size_t>(place)].Add(hits); }
   // Returns a growing number, to which a request in trouble adds much more than another.
   double Weight() const;
   void Collect(const std::string& table, MetricSink& sink) const;
 
  private:
   StripedCounter successes_;
-  StripedHistogram latency_;
+  std::array<StripedHistogram, 2> latency_;  // by TableAccess
+  std::array<StripedCounter, 2> hits_;       // by HitPlace
   std::array<std::atomic<uint64_t>, static_cast<size_t>(TableResult::kOk)> errors_{};
   std::atomic<uint64_t> troubles_{0};
 };
@@ -55,6 +62,7 @@ class TableMetrics {
   // These return null for an unknown or reserved table. A transaction counts for its first table.
   std::shared_ptr<TableCounts> Find(absl::string_view name);
   std::shared_ptr<TableCounts> Find(const data::v1::Request& request);
+  void AddHits(uint64_t id, HitPlace place, uint64_t hits);
   void Collect(const Instant& now, MetricSink& sink);
 
  private:

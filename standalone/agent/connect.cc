@@ -59,7 +59,8 @@ absl::StatusOr<std::unique_ptr<client::Connection>> Connect(
   ASSIGN_OR_RETURN(auto network, client::OpenClientNetwork(options, settings.identity,
                                                            /*owns_process=*/true, kConnectTimeout));
   network = client::WithReadReports(std::move(network), SystemClock(), [&board] {
-    return client::ReadCounts{.hits = board.TakeAllHits()};
+    board::Writer::Hits hits = board.TakeAllHits();
+    return client::ReadCounts{.hits = hits.all, .table_hits = std::move(hits.by_table)};
   });
   client::RouterOptions router = client::RouterOptionsOf(options);
   router.route = settings.route;

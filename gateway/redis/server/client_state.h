@@ -4,6 +4,7 @@
 #define RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_STATE_H_
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -97,6 +98,8 @@ struct CommandCounts {
 // ErrorCounts counts error replies by their first word. Thread-safe.
 class ErrorCounts {
  public:
+  ErrorCounts();
+
   void Add(absl::string_view message);
   void Reset();
   std::map<std::string, uint64_t> by_code() const;
@@ -108,7 +111,7 @@ class ErrorCounts {
   std::atomic<uint64_t> total_{0};
   mutable Mutex mutex_;
   std::map<std::string, uint64_t> by_code_ ABSL_GUARDED_BY(mutex_);
-  std::map<std::string, uint64_t> lasting_ ABSL_GUARDED_BY(mutex_) = {{"ERR", 0}};
+  std::map<std::string, uint64_t> lasting_ ABSL_GUARDED_BY(mutex_);
 };
 
 struct ServerCounters {
@@ -116,6 +119,7 @@ struct ServerCounters {
   // In the order of AllCommands.
   std::vector<CommandCounts> commands = std::vector<CommandCounts>(AllCommands().size());
   ErrorCounts errors;
+  std::array<serving::TableCounts, kDatabases> databases;
   StripedCounter unanswered;  // connections that were closed instead of a reply, in an outage
   std::atomic<uint64_t> commands_per_second{0};
   ResettableCount received_bytes;

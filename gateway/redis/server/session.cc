@@ -38,10 +38,6 @@ constexpr uint64_t kOverloadingConnectionsMin = 64;
 // Stands for a request that the parser has discarded.
 constexpr const char* kOversizedRequest = "oversized request";
 
-bool HasKeys(const Command& command) {
-  return command.keys.first + command.keys.count_at != 0 || command.Has(kOtherKeys | kBlocks);
-}
-
 bool ConcernsAllClients(const Request& request) {
   return request.command->name == "client" &&
          (IsWord(request.arguments[1], "list") || IsWord(request.arguments[1], "kill") ||
@@ -107,6 +103,7 @@ void Session::Refuse(const absl::Status& error) {
     return ReplyWriter(replies(), client_.protocol).Error(error.message());
   }
   has_quit_ = true;
+  tally_.NoteOutage();
   server_.counters.unanswered.Add();
   const int64_t now_s = server_.engine.clock.WallMicros() / 1'000'000;
   if (server_.counters.outage_logged_s.exchange(now_s) != now_s)
@@ -290,6 +287,7 @@ void Session::ReadOneKey(Request request) {
   if (store.shared().large_keys.HasFlat(key)) return SubmitPipeline(std::move(request));
   if (std::optional<Slot> cached = store.FindCached(key)) {
     if (!RunAlone(request, std::move(cached))) return SubmitPipeline(std::move(request));
+    server_.counters.databases[client_.database].AddHits(serving::HitPlace::kGateway, 1);
     return server_.counters.leased_reads.Add();
   }
   if (std::exchange(has_missed_, false) && !pending_.empty())
@@ -364,6 +362,7 @@ void Session::Submit(Job job) {
 void Session::JobEnded(Job& job) {
   queueing_ = job.queueing;
   if (!job.outage.ok()) {
+    tally_.NoteOutageOf(job);
     EndBlocking();
     return Resume(job.outage);
   }

@@ -114,7 +114,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::deque<Arguments> pending_;
   std::string output_;
   std::string discarded_;
-  CommandTally tally_{server_.counters};
+  CommandTally tally_{server_.counters, client_};
   std::optional<MultiQueue> multi_;
   std::shared_ptr<BlockedCommand> blocked_;
   std::shared_ptr<Subscriptions> subscriptions_;

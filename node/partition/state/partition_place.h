@@ -99,7 +99,8 @@ struct CacheFill {
   uint64_t number = 0;
   data::v1::Request request;  // a get or a query
   Instant received;
-  bool no_grant = false;  // the read is all that is wanted
+  bool no_grant = false;                                   // the read is all that is wanted
+  std::shared_ptr<serving::TableCounts> counts = nullptr;  // if it enters the cluster here
 };
 
 // A request on its way; unanswered only if the process ends first.

@@ -29,7 +29,7 @@ class ServiceLevelTest(unittest.TestCase):
 
     def tables_in(self, server: str, metric: str) -> set[str]:
         page = self.cluster.page(server, "/metrics")[1]
-        return set(re.findall(rf'(?m)^ringleader_{metric}\w*{{table="([^"]*)"', page))
+        return set(re.findall(rf'(?m)^ringleader_{metric}\w*{{table="([^"]*)"', page)) - {"redis/0"}
 
     def test_each_table_has_its_requests_errors_and_latency(self) -> None:
         for name in ("orders", "users.v-2"):
@@ -46,7 +46,8 @@ class ServiceLevelTest(unittest.TestCase):
         self.cluster.ringctl("put", "users.v-2", '{"id": "native"}')
         self.assertEqual([self.requests("orders", "ok"), self.requests("orders", "client_error"),
                           self.requests("users.v-2", "ok"), self.requests("users.v-2", "client_error")], [4, 1, 3, 0])
-        self.assertEqual(self.count('table_request_duration_seconds_count{table="orders"}'), 5)
+        self.assertEqual([self.count(f'table_request_duration_seconds_count{{table="orders",access="{access}"}}')
+                          for access in ("read", "write")], [2, 3])
         self.assertEqual(self.tables_in("gateway-0", "table_"), {"orders", "users.v-2"})
         self.client.delete_table(TableName="orders")
         await_true(60, lambda: "orders" not in self.tables_in("gateway-0", "table_"), lambda: "a deleted table stays")
@@ -59,6 +60,8 @@ class ServiceLevelTest(unittest.TestCase):
                 AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}]), names))
         for name in names:
             self.client.get_waiter("table_exists").wait(TableName=name, WaiterConfig={"Delay": 1, "MaxAttempts": 120})
+        self.assertEqual(len(self.tables_in("gateway-0", "table_")), SHOWN_MAX)
+        for name in names:
             self.client.get_item(TableName=name, Key=KEY)
         self.assertEqual(len(self.tables_in("coordinator-0", "cluster_table_")), SHOWN_MAX)
         shown = self.tables_in("gateway-0", "table_")
@@ -68,6 +71,19 @@ class ServiceLevelTest(unittest.TestCase):
             self.client.get_item(TableName=busy, Key=KEY)
         self.assertEqual(self.requests(busy, "ok"), 21)
         self.assertEqual(len(self.tables_in("gateway-0", "table_")), SHOWN_MAX)
+
+    def test_each_redis_database_has_its_commands_and_their_results(self) -> None:
+        client = redis.Redis("127.0.0.1", self.gateway.redis_port, db=3)
+        for is_transaction in (False, True):
+            pipeline = client.pipeline(transaction=is_transaction)
+            pipeline.set("text", "a").incr("text").get("text").ping().execute(raise_on_error=False)
+        self.assertIsNone(client.blpop("list", 1))
+        with self.assertRaises(redis.ResponseError):
+            client.llen("text")
+        self.assertEqual([self.requests("redis/3", "ok"), self.requests("redis/3", "client_error"),
+                          self.requests("redis/0", "ok")], [5, 3, 0])
+        self.assertEqual([self.count(f'table_request_duration_seconds_count{{table="redis/3",access="{access}"}}')
+                          for access in ("read", "write")], [3, 5])
 
     def test_redis_errors_are_counted_and_invented_codes_stay_text(self) -> None:
         client = redis.Redis("127.0.0.1", self.gateway.redis_port)
@@ -83,4 +99,8 @@ class ServiceLevelTest(unittest.TestCase):
             'redis_command_errors_total{command="get"}', "redis_errors_total")], [1, 1, 1, 154])
         page = self.cluster.page("gateway-0", "/metrics")[1]
         self.assertLess(page.count("\nringleader_redis_errors_total"), 130)
+        self.assertIn('ringleader_redis_errors_total{error="TRYAGAIN"} 0', page)
+        with self.assertRaises(redis.exceptions.NoScriptError):
+            client.evalsha("0" * 40, 0)
+        self.assertEqual(self.count('redis_errors_total{error="NOSCRIPT"}'), 1)
         subprocess.run(["promtool", "check", "metrics"], input=page, text=True, check=True)

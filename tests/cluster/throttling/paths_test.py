@@ -104,6 +104,25 @@ class Paths:
         for items in map(self.cluster.items, (self.free, table)):
             self.assertEqual([items[f"counter-{key}"]["n"] for key in KEYS], [{"N": "1"}] * len(KEYS))
 
+    def test_the_tables_metrics_count_each_path_as_throttled(self):
+        def counts(table):
+            series = 'ringleader_table_requests_total{{table="{}",result="{}"}}'
+            return [self.cluster.metric("coordinator-0", series.format(table, result))
+                    for result in ("ok", "client_error", "throttled")]
+
+        table, key, other = self.no_writes, KEYS[0], str(uuid.uuid4())
+        batch = {name: [{"PutRequest": {"Item": strings(id=id)}}] for name, id in ((self.free, other), (table, key))}
+        for operation, request, of_free in (
+                ("TransactWriteItems", {"TransactItems": [put(self.free, other), put(table, key)]}, [0, 0, 1]),
+                ("ExecuteTransaction", {"TransactStatements": [update_statement(table, key)]}, [0, 0, 0]),
+                ("BatchExecuteStatement",
+                 {"Statements": [insert_statement(self.free, other), update_statement(table, key)]}, [1, 0, 0]),
+                ("BatchWriteItem", {"RequestItems": batch}, [1, 0, 0])):
+            before = counts(table) + counts(self.free)
+            self.cluster.error_of(operation, **request)
+            after = counts(table) + counts(self.free)
+            self.assertEqual([now - then for then, now in zip(before, after)], [0, 0, 1, *of_free], operation)
+
     def test_a_read_transaction_is_cancelled(self):
         def check(key, other):
             self.assert_cancelled(["None", REASON], "TransactGetItems",

@@ -72,6 +72,7 @@ void Batch::SendMore() {
 void Batch::Received(Entry& entry, const absl::StatusOr<data::v1::Response>& response) {
   --in_flight_;
   const ErrorType error = TypeOf(response.status());
+  call_->NoteOutcome(tables()[entry.table].name, error);
   const bool is_refused =
       error == ErrorType::kThrottling || error == ErrorType::kProvisionedThroughputExceeded ||
       error == ErrorType::kServiceUnavailable || error == ErrorType::kTransactionConflict;

@@ -90,6 +90,8 @@ class StatementBatch : public std::enable_shared_from_this<StatementBatch> {
 
   void Send(Entry& entry) {
     auto done = [self = shared_from_this(), &entry](absl::StatusOr<data::v1::Response> response) {
+      if (entry.statement.ok())
+        self->call_->NoteOutcome(entry.statement->table, TypeOf(response.status()));
       entry.response = std::move(response);
       if (--self->unfinished_ == 0) self->call_->reply(self->Body());
     };

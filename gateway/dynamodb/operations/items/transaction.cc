@@ -13,6 +13,7 @@
 #include "dynamodb/statement_page.h"
 #include "gateway/dynamodb/operations/items/capacity.h"
 #include "model/item_codec.h"
+#include "serving/activity/table_metrics.h"
 
 namespace ringleader::dynamodb {
 namespace {
@@ -157,6 +158,15 @@ void WriteTransactionCollections(const Actions& actions, const data::v1::Respons
   json.End();
 }
 
+// Returns the error for which a cancellation stands, if the cluster and not the caller caused it.
+ErrorType CauseOf(const absl::StatusOr<data::v1::Response>& response) {
+  if (!response.ok()) return TypeOf(response.status());
+  const auto result = serving::TableResultOf(*response);
+  if (result == serving::TableResult::kThrottled) return ErrorType::kThrottling;
+  return result == serving::TableResult::kServerError ? ErrorType::kServiceUnavailable
+                                                      : ErrorType::kNone;
+}
+
 struct SentTransaction {
   CallPtr call;
   Actions actions;  // without their requests
@@ -203,6 +213,9 @@ absl::Status RunTransaction(const CallPtr& call, Actions actions,
   call->backend.Execute(
       std::move(request),
       [sent = std::move(sent)](const absl::StatusOr<data::v1::Response>& response) {
+        const ErrorType cause = CauseOf(response);
+        for (const TransactionAction& action : sent.actions)
+          sent.call->NoteOutcome(action.table, cause);
         sent.call->reply(sent.Body(response));
       });
   return absl::OkStatus();

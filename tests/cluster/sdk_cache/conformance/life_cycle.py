@@ -87,6 +87,22 @@ class LifeCycle(OpenScenario):
         # A miss of the application may be a hit of the agent.
         self.assertLess(charted(), application.statistics["hits"] + application.statistics["misses"] + 1)
 
+    def test_the_nodes_metrics_give_each_hit_to_its_table(self) -> None:
+        def hits(table: str) -> float:
+            with urllib.request.urlopen(f"http://{admin}/metrics", timeout=WAIT_S) as answer:
+                series = f'ringleader_table_cache_hits_total{{table="{table}",cache="application"}} '.encode()
+                return sum(float(line.removeprefix(series)) for line in answer if line.startswith(series))
+
+        admin = f"127.0.0.1:{free_port()}"
+        server = self.enterContext(OneProcess("--node-admin-listen", admin))
+        hot, quiet = create_table(server.client()), create_table(server.client())
+        application = self.start(at=server)
+        for _ in range(30):
+            for table in (hot, hot, hot, hot, quiet):
+                application.await_hit(reads_of(table)[0])
+        await_true(WAIT_S, lambda: hits(hot) + hits(quiet) > 140, lambda: f"{hits(hot)} and {hits(quiet)} of 150")
+        self.assertTrue(hits(hot) > 2 * hits(quiet) > 0, (hits(hot), hits(quiet)))
+
     def test_a_table_with_the_name_of_a_deleted_one_is_empty(self) -> None:
         application = self.start()
         self.assertEqual([application.await_hit(read) for read in reads_of(self.table)], [1, 1, 1])

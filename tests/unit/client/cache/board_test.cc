@@ -104,8 +104,40 @@ TEST_F(BoardTest, EachHitOfAnEntryIsCountedOnce) {
   for (int round = 0; round < 100; ++round) EXPECT_TRUE(IsValid({first, second, confirmation}));
   cache_.Erase("second", nullptr);
   EXPECT_FALSE(IsValid({first, second}));
-  EXPECT_EQ(writer_->TakeAllHits(), 200);
-  EXPECT_EQ(writer_->TakeAllHits(), 0);
+  EXPECT_EQ(writer_->TakeAllHits().all, 200);
+  EXPECT_EQ(writer_->TakeAllHits().all, 0);
+}
+
+// Each burst ends with the quiet table, which a sample of the latest hits would overrate.
+TEST_F(BoardTest, HitsAreDividedAmongTheirTables) {
+  const auto deadline = DeadlineIn(kHour, kHour);
+  const Claim hot = writer_->ClaimOf({.hash = 1, .deadline = deadline, .table = 7}).value();
+  const Claim quiet = writer_->ClaimOf({.hash = 1, .deadline = deadline, .table = 8}).value();
+  ASSERT_TRUE(IsValid({hot, hot, quiet}));
+  EXPECT_EQ(writer_->TakeAllHits().by_table, (std::map<uint64_t, uint64_t>{{7, 2}, {8, 1}}));
+  for (int burst = 0; burst < 400; ++burst) {
+    for (int hit = 0; hit < 500; ++hit) ASSERT_TRUE(IsValid({hit < 450 ? hot : quiet}));
+    writer_->PublishDeadlines();
+  }
+  Writer::Hits hits = writer_->TakeAllHits();
+  EXPECT_EQ(hits.by_table[7] + hits.by_table[8], 200'000);
+  EXPECT_NEAR(hits.by_table[8], 20'000, 4'000);  // seven standard errors
+}
+
+TEST(HitsByTableTest, CountsAreExactAtFirstAndThenEstimates) {
+  client::HitsByTable hits;
+  uint64_t now_ns = 0;
+  const auto hit = [&](uint64_t table, int times) {
+    for (int i = 0; i < times; ++i) {
+      if (const uint64_t weight = hits.Sample(now_ns += 37)) hits.Add(table, weight);
+    }
+  };
+  hit(1, 1'000'000);
+  EXPECT_NEAR(hits.Take()[1], 1'000'000, 50'000);
+  constexpr uint64_t kColliding = 1 + client::HitsByTable::kTablesMax;
+  hit(1, 5);
+  hit(kColliding, 3);
+  EXPECT_EQ(hits.Take(), (std::map<uint64_t, uint64_t>{{1, 5}, {kColliding, 3}}));
 }
 
 TEST_F(BoardTest, AMalformedOrForeignTicketFails) {

@@ -28,6 +28,7 @@ final class Board {
   private static final int HITS_MAX = 16;
   private static final int COUNTERS = 16;
   private static final int COUNTER_BYTES = 64;
+  private static final int SAMPLES = 28;
   private static final long SLEEP_MIN_NS = 50_000_000;
   private static final long SLEEP_UNCOUNTED_NS = 1_000_000_000;
 
@@ -147,8 +148,19 @@ final class Board {
         memory.put(place, (byte) (hits + 1));
       }
     }
-    SHARED.getAndAdd(
-        memory, counters + COUNTER_BYTES * ThreadLocalRandom.current().nextInt(COUNTERS), entries);
+    int counter = counters + COUNTER_BYTES * ThreadLocalRandom.current().nextInt(COUNTERS);
+    long seen = (long) SHARED.getAndAdd(memory, counter, entries);
+    // The agent derives each table's hits from a uniform sample of the claims.
+    for (int claim = 16; claim < size; claim += 16) {
+      if (ticket.getInt(claim) >= slots - COUNTERS * COUNTER_BYTES) {
+        continue;
+      }
+      long place = seen < SAMPLES ? seen : ThreadLocalRandom.current().nextLong(seen + 1);
+      seen++;
+      if (place >= 0 && place < SAMPLES) {
+        memory.putShort(counter + 8 + 2 * (int) place, (short) (ticket.getInt(claim + 4) + 1));
+      }
+    }
   }
 
   private long load(int offset) {

@@ -1,0 +1,68 @@
+// HitsByTable counts the hits of a cache for each table, for the metrics.
+//
+// An atomic addition would cost a tenth of a hit. The counts are therefore exact only until one
+// table has had kExactMax hits since the last Take. From then on, one hit in kWeight counts for
+// kWeight, which gives that table a standard error of at most 3 %.
+//
+// Thread-safe and lock-free.
+#ifndef RINGLEADER_CLIENT_CACHE_HITS_BY_TABLE_H_
+#define RINGLEADER_CLIENT_CACHE_HITS_BY_TABLE_H_
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <map>
+
+#include "common/metrics/counters.h"
+
+namespace ringleader::client {
+
+class HitsByTable {
+ public:
+  static constexpr uint64_t kExactMax = 32768;
+  static constexpr uint64_t kWeight = 128;
+  // The hits of further tables are not counted until the next Take.
+  static constexpr size_t kTablesMax = 256;
+
+  // Returns the number of hits for which the current one stands, or 0. `noise` must vary from hit
+  // to hit, as the time in nanoseconds does.
+  uint64_t Sample(uint64_t noise) const {
+    if (!is_sampling_.load(std::memory_order_relaxed)) return 1;
+    return noise * kOddMultiplier < UINT64_MAX / kWeight ? kWeight : 0;
+  }
+
+  void Add(uint64_t table, uint64_t hits) {
+    for (size_t probe = 0; table <= UINT32_MAX && probe < kTablesMax; ++probe) {
+      std::atomic<uint64_t>& cell = cells_[(table + probe) % kTablesMax];
+      for (uint64_t old = cell.load(); old == 0 || old >> 32 == table;) {
+        const uint64_t count = std::min<uint64_t>((old & UINT32_MAX) + hits, UINT32_MAX);
+        if (!cell.compare_exchange_weak(old, table << 32 | count)) continue;
+        if (count >= kExactMax && !is_sampling_.load()) is_sampling_.store(true);
+        return;
+      }
+    }
+    if (!is_sampling_.load()) is_sampling_.store(true);  // the search is too slow for every hit
+  }
+
+  // Returns the hits since the previous call, by the table's id.
+  std::map<uint64_t, uint64_t> Take() {
+    std::map<uint64_t, uint64_t> hits;
+    for (std::atomic<uint64_t>& cell : cells_) {
+      if (const uint64_t taken = cell.exchange(0)) hits[taken >> 32] += taken & UINT32_MAX;
+    }
+    is_sampling_.store(false);
+    return hits;
+  }
+
+ private:
+  static constexpr uint64_t kOddMultiplier = 0x9E3779B97F4A7C15;
+
+  alignas(kCacheLineBytes) std::atomic<bool> is_sampling_{false};
+  // Each has a table's id in its upper half and a count in its lower half, or is 0.
+  alignas(kCacheLineBytes) std::array<std::atomic<uint64_t>, kTablesMax> cells_{};
+};
+
+}  // namespace ringleader::client
+
+#endif  // RINGLEADER_CLIENT_CACHE_HITS_BY_TABLE_H_
