@@ -129,7 +129,7 @@ class HostsTest(unittest.TestCase):
             host = self.create_host(number)
             host.cluster.check_out(LAST_RELEASE, os.environ.get("RING_TEST_LAST_BIN", BIN))
             self.configure(host, f"\nRING_COMPOSE_NAME=db{number}\nRING_COMPOSE_ID={number - 1}")
-        self.hosts[2].follow("security init")
+        self.hosts[2].follow("--rm ringctl security init")
         self.spread_secrets(self.hosts[2])
         self.start_cluster(self.hosts[2])
         self.hosts[3].follow("backup create")

@@ -32,13 +32,17 @@ void Handle(const ringleader::StreamRecord& record);
 """
 
 
+def is_declaration(block: str) -> bool:
+    return block.startswith(("#include", "struct")) or "co_return" in block
+
+
 def source_of(page: Path) -> str:
     text, source = page.read_text(encoding="utf-8"), ""
     for block in re.finditer(r"^```(?:cpp|c\+\+)\n(.*?)^```", text, re.M | re.S):
         line = text.count("\n", 0, block.start(1)) + 1
         code = f'#line {line} "{page}"\n{block[1]}'
-        is_declaration = block[1].startswith(("#include", "struct")) or "co_return" in block[1]
-        source += code if is_declaration else f"absl::Status Line{line}() {{\n{code}return absl::OkStatus();\n}}\n"
+        function = f"absl::Status Line{line}() {{\n{code}return absl::OkStatus();\n}}\n"
+        source += code if is_declaration(block[1]) else function
     return source
 
 
@@ -50,6 +54,13 @@ class SnippetsTest(unittest.TestCase):
                                     input=source, capture_output=True, text=True)
         self.assertEqual(result.returncode != 0, bool(result.stderr))
         return result.stderr
+
+    def test_the_blocks_of_the_librarys_page_compile_in_order(self) -> None:
+        blocks = re.findall(r"^```cpp\n(.*?)^```", (ROOT / "docs/client-library.md").read_text(), re.M | re.S)
+        outside = "".join(filter(is_declaration, blocks))
+        body = "".join(block for block in blocks if not is_declaration(block))
+        errors = self.compile(f"{CONTEXT}{outside}absl::Status Page() {{\n{body}return absl::OkStatus();\n}}\n")
+        self.assertFalse(errors, errors)
 
     def test_every_block_compiles(self) -> None:
         sources = list(filter(None, map(source_of, [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))])))
