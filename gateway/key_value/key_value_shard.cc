@@ -43,9 +43,10 @@ void KeyValueShard::Execute(data::v1::Request request, client::ResponseCallback 
   }
   unanswered_.emplace_hint(unanswered_.end(), ++requests_, std::move(done));
   auto answer = [this, number = requests_, incarnation, began = parts_.clock.Now(),
-                 counts = parts_.tables.Find(request)](data::v1::Response response) {
-    if (const auto result = serving::TableResultOf(response.error()); counts != nullptr && result)
-      counts->Record(*result, HolderElapsed(began, parts_.clock.Now()));
+                 counts = parts_.tables.Find(request),
+                 access = serving::TableAccessOf(request)](data::v1::Response response) {
+    if (const auto result = serving::TableResultOf(response); counts != nullptr && result)
+      counts->Record(access, *result, HolderElapsed(began, parts_.clock.Now()));
     if (response.incarnation() == 0) response.set_incarnation(incarnation);
     unanswered_.extract(number).mapped()(std::move(response));
   };
