@@ -18,7 +18,6 @@
 #include "client/routing/map_watcher.h"
 #include "common/base/fork_mark.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "ringleader/client.h"
 
 namespace ringleader {
@@ -119,9 +118,6 @@ class Connection : public RequestClient {
 
   void CheckMayWait() const override;
   absl::Status CheckProcess() const;  // kUnavailable: in a child that was forked since
-  absl::Status CheckClusterVersion(const Feature& needed, absl::string_view features);
-  absl::Status CheckClusterHasIndexes();
-  absl::Status CheckClusterHasStreams();
   void Write(data::v1::Request request, const WriteOptions& options,
              Callback<WriteResult> done) override;
   key_value::Runtime* key_value_runtime() override { return key_value_.get(); }

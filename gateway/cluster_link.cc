@@ -12,7 +12,6 @@
 #include "common/net/call_relay.h"
 #include "common/net/cluster_mark.h"
 #include "common/net/function_listener.h"
-#include "common/process/features.h"
 #include "ringleader/coordinator/v1/gateways.pb.h"
 
 namespace ringleader::gateway {
@@ -24,12 +23,13 @@ constexpr const char* kReportMethod = "/ringleader.coordinator.v1.Gateways/Repor
 constexpr Duration kReportTimeout = std::chrono::milliseconds(1500);
 constexpr Duration kFirstReportsPeriod = std::chrono::milliseconds(250);
 constexpr uint64_t kFirstReports = 8;
+// A coordinator of the last release sends old maps for a moment, while it replays its log.
+constexpr int kOldMapsMax = 5;
 static_assert(kReportTimeout < ClusterLink::kReportPeriod);
 
-// Older builds know neither the role of a gateway nor its reports.
 DataDoorOptions DoorOptionsOf(const LinkOptions& options) {
   DataDoorOptions door = options.data;
-  door.versions = {.oldest = feature::kGateways.version, .newest = BuildVersions().newest};
+  door.versions = BuildVersions();
   door.probes_links = true;
   door.coordinators = options.coordinators;
   return door;
@@ -84,10 +84,11 @@ void ClusterLink::Start(Describe describe) {
 
 void ClusterLink::TakeMap(const absl::StatusOr<meta::MapUpdate>& update) {
   if (update.ok()) {
-    cluster_version_ = std::max(cluster_version_, update->cluster_version());
     // The workers get exactly the updates that the link's own map has accepted.
     return door_.ApplyMap(*update, [] { CHECK(false) << "a worker refused an update of the map"; });
   }
+  if (absl::IsOutOfRange(update.status()) && ++old_maps_ == kOldMapsMax)
+    return options_.on_fatal(absl::FailedPreconditionError(update.status().message()));
   if (!absl::IsFailedPrecondition(update.status()) || map_.map().formation() == 0) return;
   if (std::exchange(has_left_, true)) return;
   options_.on_fatal(absl::FailedPreconditionError(absl::StrCat(
@@ -118,7 +119,7 @@ void ClusterLink::ReportPeriodically() {
 }
 
 void ClusterLink::Report(bool is_last, Task done) {
-  if (!HasFeature(cluster_version_, feature::kGateways)) return done();
+  if (map_.map().formation() == 0) return done();
   meta::GatewayReport report;
   report.set_incarnation(incarnation_);
   report.set_stopped(is_last);

@@ -11,6 +11,7 @@
 #include "common/net/unary_server.h"
 #include "common/process/features.h"
 #include "coordinator/control/leader_route.h"
+#include "coordinator/control/opening.h"
 #include "coordinator/control/relocation.h"
 #include "coordinator/health/node_removal.h"
 #include "coordinator/metadata/backup_methods.h"
@@ -19,8 +20,6 @@
 #include "coordinator/metadata/table_definition.h"
 #include "coordinator/metadata/trigger_methods.h"
 #include "coordinator/service/services.h"
-#include "jobs/regions/settings.h"
-#include "jobs/runner/record_keys.h"
 #include "model/encryption_query.h"
 #include "model/large_items.h"
 
@@ -79,6 +78,9 @@ std::optional<v1::AdminResponse> RefusalOfState(Director& director, absl::string
     return Refusal(v1::ERROR_UNAVAILABLE, "this coordinator does not serve, because " +
                                               UnsettledReason(director.members()));
   }
+  if (store.leads() && store.is_outdated() && method != "Status" && method != "RemoveNode" &&
+      method != "RemoveCoordinator")
+    return Refusal(v1::ERROR_UNAVAILABLE, OutdatedReason(store));
   const bool needs_jobs =
       IsBackupMethod(method) || IsTriggerMethod(method) || IsRegionMethod(method);
   const std::string moved = needs_jobs && store.leads() ? UnconfirmedMove(store.metadata()) : "";
@@ -275,16 +277,6 @@ v1::TableResponse RefusedTable(const v1::Outcome& outcome) {
   return response;
 }
 
-absl::Status CheckRegions(const v1::UpdateTableRequest& update, const Metadata& metadata) {
-  const v1::TableRecord* const table = metadata.FindTable(update.name());
-  if (table == nullptr) return absl::OkStatus();
-  const auto& records = metadata.jobs().records();
-  const auto stored = records.find(jobs::kLinksKeyPrefix + update.name());
-  v1::ReplicaLinks links;
-  if (stored != records.end() && !links.ParseFromString(stored->second.value())) links.Clear();
-  return regions::CheckPeersCanFollow(update, table->table(), links);
-}
-
 // Returns the response of an earlier attempt of the call, if that has succeeded.
 std::optional<v1::TableResponse> RepeatedResponse(const v1::TableCall& call, absl::string_view name,
                                                   const Metadata& metadata) {
@@ -300,19 +292,7 @@ std::optional<v1::TableResponse> RepeatedResponse(const v1::TableCall& call, abs
 }  // namespace
 
 void ClusterService::ProposeTable(v1::Command command, TableDone done) {
-  if (director_.store().leads()) {
-    const CommandOutcome allowed =
-        TableCatalog::CheckVersion(command, director_.store().metadata().cluster_version());
-    if (!allowed.ok()) return done(RefusedTable(OutcomeOf(allowed)));
-    const absl::Status followed =
-        CheckRegions(command.update_table(), director_.store().metadata());
-    if (!followed.ok())
-      return done(
-          RefusedTable(OutcomeOf({v1::ERROR_UNAVAILABLE, std::string(followed.message())})));
-  }
-  if (HasFeature(director_.store().metadata().cluster_version(), feature::kStreams)) {
-    command.set_time_ms(clock_.WallMicros() / 1000);
-  }
+  command.set_time_ms(clock_.WallMicros() / 1000);
   if (!HasFeature(director_.store().metadata().cluster_version(), feature::kCallReceipts))
     command.clear_table_call();
   auto respond = [this, done, call = command.table_call(),
@@ -347,10 +327,7 @@ void ClusterService::CreateTable(const v1::CreateTableRequest& request, TableDon
   added.set_deletion_protection(request.deletion_protection());
   added.set_settings(request.settings());
   added.set_restore(request.restore());
-  // A plain table must remain possible on an older cluster, which cannot record the request id.
-  if (HasFeature(director_.store().metadata().cluster_version(), feature::kIndexes)) {
-    added.set_request_id(request.request_id());
-  }
+  added.set_request_id(request.request_id());
   if (request.has_call()) *command.mutable_table_call() = request.call();
   ProposeTable(std::move(command), std::move(done));
 }
@@ -503,6 +480,11 @@ void ClusterService::RemoveNode(const v1::NodeRequest& request, AdminDone done) 
   command.mutable_set_node_state()->set_to(v1::NODE_STATE_REMOVED);
   if (director_.store().leads() && node != nullptr) {
     command.mutable_set_node_state()->set_from(node->node().state());
+    if (director_.store().is_outdated()) {
+      const CommandOutcome allowed = CheckOutdatedRemoval(director_, request, clock_.Now());
+      return allowed.ok() ? ProposeAdmin(std::move(command), std::move(done))
+                          : done(Refusal(allowed.error, allowed.message));
+    }
     size_t replicas = 0;
     for (const auto& [id, record] : metadata.partitions()) {
       for (const v1::Replica& replica : record.wish()) replicas += replica.node() == request.node();
@@ -599,13 +581,6 @@ void ClusterService::SplitPartition(const v1::SplitPartitionRequest& request, Ad
 }
 
 void ClusterService::DiscardStream(const v1::DiscardStreamRequest& request, AdminDone done) {
-  // An older coordinator would stop at the command.
-  if (director_.store().leads() &&
-      !HasFeature(director_.store().metadata().cluster_version(), feature::kDiscardedStreams)) {
-    return done(Refusal(
-        v1::ERROR_VERSION,
-        "discarding a stream needs cluster version 9; run `ringctl cluster version --raise`"));
-  }
   v1::Command command;
   command.set_discard_stream(request.stream());
   ProposeAdmin(std::move(command), std::move(done));

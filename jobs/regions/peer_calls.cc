@@ -6,7 +6,6 @@
 #include "client/routing/paged_scan.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "jobs/regions/region_calls.h"
 #include "jobs/regions/replicated_writes.h"
 #include "model/item_codec.h"
@@ -143,21 +142,22 @@ RegionResult InviteReplica(const RegionCall& call) {
   for (const Member& member : ReplicationOf(call.request.report().table()).members()) {
     if (is_probe && IsLive(member)) CO_RETURN_IF_ERROR(CheckKnowsRegion(call, member.region()));
   }
+  if (!is_probe) CO_RETURN_IF_ERROR(CheckHasClock(call.request.report()));
   if (CheckIsMember(call).ok()) co_return AnswerWithReport(call, *call.table);
   if (call.table != nullptr) {
     co_return absl::InvalidArgumentError(
         absl::StrCat("Region ", call.term.name(), " already has a table ", call.table->name()));
   }
   if (!is_probe) co_return co_await CreateReplica(call);
-  // As in any report, the clock shows that the region is at version 8.
+  // The inviting region checks the clock, as in any report.
   v1::RegionResponse response;
-  if (HasFeature(call.view.cluster_version, feature::kRegionRepair))
-    response.mutable_report()->set_clock_us(call.view.now_us);
+  response.mutable_report()->set_clock_us(call.view.now_us);
   co_return response;
 }
 
 RegionResult ExchangeReports(const RegionCall& call) {
   CO_RETURN_IF_ERROR(CheckAddressee(call));
+  CO_RETURN_IF_ERROR(CheckHasClock(call.request.report()));
   CO_RETURN_IF_ERROR(CheckIsMember(call));
   v1::RegionResponse response = AnswerWithReport(call, *call.table);
   Replica* const replica = call.FindReplica();

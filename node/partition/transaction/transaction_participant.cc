@@ -7,7 +7,6 @@
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "node/execution/change_records.h"
 #include "node/execution/index_reads.h"
 #include "node/execution/reads.h"
@@ -64,11 +63,6 @@ void CountTransaction(const ReplicaContext& context, const data::v1::Response& o
 void TransactionParticipant::Fail(WaitingRequest& waiting, const absl::Status& damage) {
   context_.state.store().MarkDamaged(damage);
   context_.requests.AnswerWaiting(waiting, StorageDamaged());
-}
-
-bool TransactionParticipant::Shares(const data::v1::Request& action) const {
-  return action.has_check() &&
-         HasFeature(context_.place.registry.cluster_version(), feature::kSharedChecks);
 }
 
 std::optional<HeldLock> TransactionParticipant::FindConflict(const std::string& key, bool shares,
@@ -129,11 +123,11 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
   if (auto own =
           step == nullptr ? std::nullopt : leader_.locks.FindOf(step->attempt(), key, seen)) {
     evaluated.own_locks.push_back(*std::move(own));
-  } else if (std::optional<HeldLock> lock = FindConflict(key, Shares(action), seen)) {
+  } else if (std::optional<HeldLock> lock = FindConflict(key, action.has_check(), seen)) {
     result = TransactionConflict();
     if (step != nullptr && lock->transaction == step->transaction())
       evaluated.earlier_lock = {key, *std::move(lock)};
-  } else if (step != nullptr && step->is_tentative() && Shares(action) &&
+  } else if (step != nullptr && step->is_tentative() && action.has_check() &&
              leader_.locks.HasWaitingWriter(key)) {
     // The next attempt waits behind the writer, and holds no lock on a higher key meanwhile.
     result = TransactionConflict();
@@ -273,7 +267,6 @@ bool TransactionParticipant::AwaitLock(WaitingRequest& waiting, const std::strin
   const std::optional<HeldLock> lock = FindConflict(key, shares, &seen);
   if (!lock.has_value() || lock->transaction == transaction) return false;
   waiting.waits_briefly = true;
-  waiting.waits_to_share = shares;
   if (!is_ordered || leader_.locks.HasWaitedTooLong(waiting)) {
     const auto known = watched_.find(lock->attempt);
     if (known != watched_.end() && known->second.uncommitted.has_value() &&
@@ -285,7 +278,7 @@ bool TransactionParticipant::AwaitLock(WaitingRequest& waiting, const std::strin
     watched_.at(lock->attempt).awaited_keys.insert(key);
   }
   RARE_BRANCH("transaction: it waits for another's lock");
-  leader_.locks.Wait(key, std::move(waiting));
+  leader_.locks.Wait(key, std::move(waiting), shares);
   return true;
 }
 
@@ -295,16 +288,15 @@ bool TransactionParticipant::AwaitWriter(WaitingRequest& waiting, const Transact
   for (int i = 0; i < step.keys_size(); ++i) {
     const std::string& key = step.keys(i).key();
     uint64_t seen = 0;
-    if (!Shares(step.actions(i)) || !leader_.locks.HasWaitingWriter(key) ||
+    if (!step.actions(i).has_check() || !leader_.locks.HasWaitingWriter(key) ||
         leader_.locks.FindExclusive(key, &seen).has_value() ||
         leader_.locks.FindOf(step.attempt(), key, &seen).has_value()) {
       continue;
     }
     waiting.waits_briefly = !step.waits();
-    waiting.waits_to_share = true;
     if (leader_.locks.HasWaitedTooLong(waiting)) return false;
     RARE_BRANCH("transaction: a check waits behind a writer");
-    leader_.locks.Wait(key, std::move(waiting));
+    leader_.locks.Wait(key, std::move(waiting), /*shares=*/true);
     return true;
   }
   return false;
@@ -313,7 +305,7 @@ bool TransactionParticipant::AwaitWriter(WaitingRequest& waiting, const Transact
 bool TransactionParticipant::AwaitReservation(WaitingRequest& waiting, const std::string& key,
                                               const data::v1::Request& action) {
   if (!leader_.reservations.Blocks(key, action, waiting.pending)) return false;
-  if (leader_.reservations.HasWaitedTooLong(waiting.pending)) {
+  if (leader_.reservations.WaitLeft(waiting.pending) <= Duration(0)) {
     leader_.dispatch(std::move(waiting), Rejection(TransactionConflict()), 0);
   } else {
     leader_.reservations.Wait(key, std::move(waiting));
@@ -322,8 +314,8 @@ bool TransactionParticipant::AwaitReservation(WaitingRequest& waiting, const std
 }
 
 void TransactionParticipant::ResumeUnreserved() {
-  for (WaitingRequest& waiting : leader_.reservations.TakeDue())
-    leader_.blocked.Resume(std::move(waiting));
+  leader_.reservations.Maintain();
+  leader_.blocked.ResumeExpired(WaitReason::kReservation);
 }
 
 // The attempt may hold locks elsewhere, so it cannot wait. ITEM_CHANGED keeps its home from
@@ -353,7 +345,7 @@ void TransactionParticipant::ReleaseReservations(const Actions& actions,
 void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionStep& step) {
   for (int i = 0; i < step.keys_size() && !step.is_tentative(); ++i) {
     if (AwaitLock(waiting, step.keys(i).key(), step.transaction(), step.waits(),
-                  Shares(step.actions(i))))
+                  step.actions(i).has_check()))
       return;
   }
   if (!step.is_tentative() && AwaitWriter(waiting, step)) return;
@@ -361,8 +353,7 @@ void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionSt
   if (!evaluated.ok()) return Fail(waiting, evaluated.status());
   if (evaluated->earlier_lock.has_value() && !leader_.locks.HasWaitedTooLong(waiting)) {
     RARE_BRANCH("transaction: it meets its own earlier attempt");
-    waiting.waits_to_share = false;
-    leader_.locks.Wait(evaluated->earlier_lock->first, std::move(waiting));
+    leader_.locks.Wait(evaluated->earlier_lock->first, std::move(waiting), /*shares=*/false);
     return Resolve(evaluated->earlier_lock->second.attempt);
   }
   if (evaluated->rejection.has_value()) {
@@ -379,7 +370,7 @@ void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionSt
   Evaluation locking{.kind = Evaluation::Kind::kEffect, .response = std::move(evaluated->response)};
   for (int i = 0; i < step.actions_size(); ++i) {
     Evaluation& action = evaluated->actions[i];
-    const bool is_shared = Shares(step.actions(i));
+    const bool is_shared = step.actions(i).has_check();
     if (is_shared) leader_.locks.Shared(action.key(), step.attempt());
     locking.mutations.push_back(LockOf(action, step, is_shared));
   }
@@ -481,8 +472,7 @@ void TransactionParticipant::Finish(WaitingRequest waiting, const TransactionSte
   }
   for (const std::string* key : released) {
     if (leader_.locks.Find(*key, &seen_batch).has_value()) continue;
-    for (WaitingRequest& write : leader_.locks.TakeWaiting(*key))
-      leader_.blocked.Resume(std::move(write));
+    leader_.blocked.Wake(WaitReason::kLock, *key);
   }
 }
 
@@ -495,8 +485,9 @@ bool TransactionParticipant::MayEndTable(uint64_t table) {
 
 void TransactionParticipant::Maintain() {
   ResumeUnreserved();
-  for (WaitingRequest& waiting : leader_.locks.TakeDue())
-    leader_.blocked.Resume(std::move(waiting));
+  leader_.locks.Maintain();
+  leader_.blocked.ResumeExpired(WaitReason::kLock);
+  leader_.blocked.ResumeExpired(WaitReason::kAttempt);
   const TransactionState& transactions = context_.state.transactions();
   if (transactions.lock_count() == 0 && watched_.empty()) return;
   const Instant now = context_.Now();
@@ -541,10 +532,8 @@ void TransactionParticipant::Resolved(const std::string& attempt, const Instant&
   watched->second.is_asking = false;
   if (!answer.found() || answer.replayed()) return;
   watched->second.uncommitted = asked;
-  for (const std::string& key : std::exchange(watched->second.awaited_keys, {})) {
-    for (WaitingRequest& waiting : leader_.locks.TakeWaiting(key))
-      leader_.blocked.Resume(std::move(waiting));
-  }
+  for (const std::string& key : std::exchange(watched->second.awaited_keys, {}))
+    leader_.blocked.Wake(WaitReason::kLock, key);
 }
 
 void TransactionParticipant::Abort(const std::string& attempt) {

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "common/process/features.h"
+#include "coordinator/metadata/replay_gates.h"
 #include "tests/unit/coordinator/catalog_fixture.h"
 
 namespace ringleader::coordinator {
@@ -17,7 +17,7 @@ using ::testing::IsEmpty;
 class SchemaChangesTest : public CatalogFixture {
  protected:
   void SetUp() override {
-    FormAt(feature::kIndexes.version);
+    FormAt(replay::kIndexes.version);
     v1::AddTable added = Orders();
     added.set_settings("tags");
     CreateActive(added);
@@ -47,6 +47,7 @@ class SchemaChangesTest : public CatalogFixture {
       EXPECT_EQ(directive.table().schema_version(), table().schema_version());
       EXPECT_EQ(directive.table().settings(), "");
       partitions.push_back(directive.partition());
+      for (const uint64_t more : directive.more_partitions()) partitions.push_back(more);
     }
     return partitions;
   }
