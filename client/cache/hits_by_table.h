@@ -2,7 +2,7 @@
 //
 // An atomic addition would cost a tenth of a hit. The counts are therefore exact only until one
 // table has had kExactMax hits since the last Take. From then on, one hit in kWeight counts for
-// kWeight, which gives that table a standard error of at most 3 %.
+// kWeight.
 //
 // Thread-safe and lock-free.
 #ifndef RINGLEADER_CLIENT_CACHE_HITS_BY_TABLE_H_
@@ -25,11 +25,14 @@ class HitsByTable {
   // The hits of further tables are not counted until the next Take.
   static constexpr size_t kTablesMax = 256;
 
-  // Returns the number of hits for which the current one stands, or 0. `noise` must vary from hit
-  // to hit, as the time in nanoseconds does.
-  uint64_t Sample(uint64_t noise) const {
+  // Returns the number of hits for which the current one stands, or 0. The golden ratio's multiples
+  // spread the samples evenly, also over a program that cycles through its tables. A clock would
+  // not do, because some keep their value for thousands of hits.
+  uint64_t Sample() const {
     if (!is_sampling_.load(std::memory_order_relaxed)) return 1;
-    return noise * kOddMultiplier < UINT64_MAX / kWeight ? kWeight : 0;
+    thread_local uint64_t phase = 0;
+    phase += kGoldenRatio;
+    return phase < UINT64_MAX / kWeight ? kWeight : 0;
   }
 
   void Add(uint64_t table, uint64_t hits) {
@@ -56,7 +59,7 @@ class HitsByTable {
   }
 
  private:
-  static constexpr uint64_t kOddMultiplier = 0x9E3779B97F4A7C15;
+  static constexpr uint64_t kGoldenRatio = 0x9E3779B97F4A7C15;  // its fraction, times 2^64
 
   alignas(kCacheLineBytes) std::atomic<bool> is_sampling_{false};
   // Each has a table's id in its upper half and a count in its lower half, or is 0.

@@ -274,7 +274,7 @@ inline const ItemCache::Entry* ItemCache::Hit(ReadSections::Section& section, ab
   const std::chrono::milliseconds checked_before(MUTANT("deadline-checked-before") ? 100 : 0);
   if (deadline.WasOver(now, stale_max + checked_before)) return nullptr;
   section.Count();
-  if (const uint64_t weight = hits_by_table_.Sample(static_cast<uint64_t>(now.raw.count())))
+  if (const uint64_t weight = hits_by_table_.Sample())
     hits_by_table_.Add(TableOfCacheKey(key), weight);
   // A hot entry's line is written a few times only, and then stays shared between processors.
   const uint8_t uses = entry->uses.load(std::memory_order_relaxed);

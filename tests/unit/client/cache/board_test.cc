@@ -126,14 +126,18 @@ TEST_F(BoardTest, HitsAreDividedAmongTheirTables) {
 
 TEST(HitsByTableTest, CountsAreExactAtFirstAndThenEstimates) {
   client::HitsByTable hits;
-  uint64_t now_ns = 0;
   const auto hit = [&](uint64_t table, int times) {
     for (int i = 0; i < times; ++i) {
-      if (const uint64_t weight = hits.Sample(now_ns += 37)) hits.Add(table, weight);
+      if (const uint64_t weight = hits.Sample()) hits.Add(table, weight);
     }
   };
-  hit(1, 1'000'000);
-  EXPECT_NEAR(hits.Take()[1], 1'000'000, 50'000);
+  for (int round = 0; round < 250'000; ++round) {
+    hit(1, 3);
+    hit(2, 1);
+  }
+  std::map<uint64_t, uint64_t> estimates = hits.Take();
+  EXPECT_NEAR(estimates[1], 750'000, 7'500);
+  EXPECT_NEAR(estimates[2], 250'000, 2'500);
   constexpr uint64_t kColliding = 1 + client::HitsByTable::kTablesMax;
   hit(1, 5);
   hit(kColliding, 3);
