@@ -94,7 +94,6 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("Above {}, that read", f"{WATCH} kSmallPrefixBytesMax"),
         ("A watched prefix may have {}", f"{WATCH} kWatchedBytesMax"),
         ("which is {} unless an option", "client/include/ringleader/lock.h term 0.001"),
-        ("After {} failed attempts", f"{WATCH} kTornReadsMax"),
         ("polls every {}", f"{WATCH} kUnleasedPauseMax"),
         ("not used for {}", "ctl/key_value/lock_table.cc unused_s"),
         ("The queue has {} places", "client/key_value/lock_queue.cc kQueuePlaces"),
@@ -115,7 +114,12 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
     ],
     "operations/sizing.md": [
         ("up to {} reads in flight", "node/storage/reads/read_pool.h threads_max"),
+    ],
+    "../coordinator/scale.md": [
         ("{} partitions of {} hold", f"{METADATA} kPartitionsMax", "coordinator/placement/split_reasons.h bytes"),
+    ],
+    "../CHANGELOG.md": [
+        ("After {} failed attempts", f"{WATCH} kTornReadsMax"),
     ],
 }
 
