@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/base/check.h"
 #include "common/base/mutex.h"
@@ -51,7 +52,7 @@ class GrpcCall : public Call, public std::enable_shared_from_this<GrpcCall> {
     if (!queue_.empty() && queued_bytes_ + message.size() > queue_bytes_max_) return false;
     queued_bytes_ += message.size();
     queue_.push_back(std::move(message));
-    if (started_ && !writing_) WriteNext();
+    if (started_ && !writing_ && !awaits_finish_) WriteNext();
     return true;
   }
 
@@ -165,6 +166,7 @@ class GrpcCall : public Call, public std::enable_shared_from_this<GrpcCall> {
   mutable Mutex mutex_;
   bool started_ ABSL_GUARDED_BY(mutex_) = false;
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool awaits_finish_ ABSL_GUARDED_BY(mutex_) = false;  // before it writes its only message
   bool ended_ ABSL_GUARDED_BY(mutex_) = false;
   int operations_ ABSL_GUARDED_BY(mutex_) = 0;
   std::optional<absl::Status> finishing_ ABSL_GUARDED_BY(mutex_);
@@ -375,7 +377,19 @@ class ServerCall : public GrpcCall {
   }
 
   void OnFinishing() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (started_ && !writing_ && queue_.empty()) OnDrained();
+    if (!started_ || writing_) return;
+    if (queue_.empty()) return OnDrained();
+    if (queue_.size() > 1) return WriteNext();
+    Began();
+    const grpc::ByteBuffer only = ToBuffer(std::move(queue_.front()));
+    DropQueue();
+    stream_.WriteAndFinish(only, {}, ToGrpc(*finishing_), &on_finished_);
+  }
+
+  // The response and the status of such a call go out in one packet.
+  static bool IsUnaryKeyValueMethod(std::string_view method) {
+    return method.starts_with("/ringleader.kv.v1.KeyValue/") && !method.ends_with("/Lock") &&
+           method.find("/Watch") == std::string_view::npos;
   }
 
   void OnDrained() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
@@ -391,6 +405,7 @@ class ServerCall : public GrpcCall {
       MutexLock lock(mutex_);
       Began();  // on_done_, which comes once a call has arrived
       started_ = true;
+      awaits_finish_ = IsUnaryKeyValueMethod(context_.method());
       if (handler.ok()) {
         handler_ = *std::move(handler);
         Began();

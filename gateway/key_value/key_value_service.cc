@@ -20,6 +20,9 @@ constexpr size_t kKeyValueRequestBytesMax = 5 << 20;
 // A parsed field takes many times its bytes. No valid request has more than about 300.
 constexpr int kKeyValueFieldsMax = 1000;
 
+// Calls that follow each other share a worker, and so its frames to the nodes.
+constexpr size_t kCallsPerWorkerTurn = 32;
+
 struct ParsedCall {
   absl::AnyInvocable<void(const CallPointer&)> serve;
   std::optional<uint32_t> subject;  // the hash of what a stream follows
@@ -130,7 +133,8 @@ class KeyValueService::Handler : public CallHandler {
     if (!parsed.has_value()) return Refuse("the request cannot be parsed; keys must be UTF-8");
     start_.is_stream = parsed->subject.has_value();
     start_.request_bytes = message.size();
-    const size_t number = start_.is_stream ? *parsed->subject : service_.calls_++;
+    const size_t number =
+        start_.is_stream ? *parsed->subject : service_.calls_++ / kCallsPerWorkerTurn;
     KeyValueShard& shard = *service_.shards_[number % service_.shards_.size()];
     call_ = std::make_shared<ServedCall>(start_, shard);
     if (const absl::Status admitted = call_->Admit(); !admitted.ok())
