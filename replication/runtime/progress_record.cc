@@ -30,6 +30,8 @@ LogPosition ProgressRecord::CommittedAtStart(GroupId group) const {
 
 absl::Status ProgressRecord::Save(const Positions& committed, uint64_t counter_min,
                                   bool is_checked) {
+  // With a counter of 0 in its place, the next process would pass for an older copy.
+  if (!counter_at_start_.has_value() && !is_checked && counter_min == 0) return absl::OkStatus();
   Positions next = saved_;
   for (const auto& [group, position] : committed) next[group] = std::max(next[group], position);
   if (next == saved_ && counter_ >= counter_min) return absl::OkStatus();

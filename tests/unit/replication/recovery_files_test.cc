@@ -30,6 +30,8 @@ TEST(RecoveryFilesTest, DamagedProgressIsUnknownAndNotZero) {
   SimulatedFileSystem disk(1);
   ASSERT_TRUE(ReplaceFile(disk, "/progress", "\x01\x05wrong").ok());
   EXPECT_EQ(ProgressRecord(disk, "/").counter_at_start(), std::nullopt);
+  ASSERT_TRUE(ProgressRecord(disk, "/").Save({{7, {2, 301}}}, 0, /*is_checked=*/false).ok());
+  EXPECT_EQ(ProgressRecord(disk, "/").counter_at_start(), std::nullopt);
 }
 
 TEST(RecoveryFilesTest, BansHaveAGroupAKindAndAReplica) {
