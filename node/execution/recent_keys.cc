@@ -62,7 +62,7 @@ std::optional<RecentKeys::Writes> RecentKeys::After(absl::string_view key,
   const bool is_known =
       since.series() == found->second.series && since.index() >= found->second.known_after;
   if (!is_known && !MUTANT("changes-since-anything")) return std::nullopt;
-  return Writes(std::ranges::upper_bound(writes_, since.index(), {}, &Write::index), writes_.end());
+  return Writes{std::ranges::upper_bound(writes_, since.index(), {}, &Write::index), writes_.end()};
 }
 
 }  // namespace ringleader

@@ -13,7 +13,6 @@
 #include <deque>
 #include <map>
 #include <optional>
-#include <ranges>
 #include <string>
 
 #include "absl/strings/string_view.h"
@@ -28,7 +27,12 @@ class RecentKeys {
     uint64_t index = 0;
     std::string key;
   };
-  using Writes = std::ranges::subrange<std::deque<Write>::const_iterator>;
+  struct Writes {
+    std::deque<Write>::const_iterator first;
+    std::deque<Write>::const_iterator limit;
+    auto begin() const { return first; }
+    auto end() const { return limit; }
+  };
 
   explicit RecentKeys(const Clock& clock) : clock_(clock) {}
 

@@ -15,7 +15,8 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / "tests/cluster"))
 from cluster import run_tests  # noqa: E402
 
-EXEMPT = {"deploy/replace-file.sh": "it is the function", "deploy/docker/take-programs": "it fills a layer of an image"}
+EXEMPT = {"deploy/replace-file.sh": "it is the function", "deploy/docker/take-programs": "it fills a layer of an image",
+          "client/python/generate-stubs": "it edits the output of protoc"}
 SCRIPT = re.compile(rb"#!.*\b(ba|da)?sh\b|# shellcheck shell=")
 # Text in which `>` is no redirection: documents, single quotes, comments, arithmetic and tests.
 INERT = re.compile(r"""(?s)(<<-?['"]?(\w+)['"]?)([^\n]*)\n.*?\n\s*\2$|\\.|"(?:\\.|[^"\\])*"|'[^']*'|(?<!\S)#[^\n]*"""
