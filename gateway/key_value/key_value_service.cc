@@ -48,39 +48,35 @@ std::optional<ParsedCall> ParseCall(const std::string& bytes) {
                     subject};
 }
 
+// The metrics have one operation for each kind.
+enum MethodKind : uint8_t { kReadMethod, kWriteMethod, kStreamMethod };
+
 struct KeyValueMethod {
   absl::string_view name;
-  absl::string_view label;  // in the metrics
+  MethodKind kind;
   std::optional<ParsedCall> (*parse)(const std::string&);
 };
 
 constexpr auto kKeyValueMethods = std::to_array<KeyValueMethod>({
-    {"OpenBucket", "kv_open_bucket", &ParseCall<kv::v1::OpenBucketRequest>},
-    {"Get", "kv_get", &ParseCall<kv::v1::GetRequest>},
-    {"BatchGet", "kv_batch_get", &ParseCall<kv::v1::BatchGetRequest>},
-    {"List", "kv_list", &ParseCall<kv::v1::ListRequest>},
-    {"Put", "kv_put", &ParseCall<kv::v1::PutRequest>},
-    {"Delete", "kv_delete", &ParseCall<kv::v1::DeleteRequest>},
-    {"Increment", "kv_increment", &ParseCall<kv::v1::IncrementRequest>},
-    {"Touch", "kv_touch", &ParseCall<kv::v1::TouchRequest>},
-    {"Commit", "kv_commit", &ParseCall<kv::v1::CommitRequest>},
-    {"BatchWrite", "kv_batch_write", &ParseCall<kv::v1::BatchWriteRequest>},
-    {"DeletePrefix", "kv_delete_prefix", &ParseCall<kv::v1::DeletePrefixRequest>},
-    {"Keep", "kv_keep", &ParseCall<kv::v1::KeepRequest>},
-    {"Watch", "kv_watch", &ParseCall<kv::v1::WatchRequest>},
-    {"WatchPrefix", "kv_watch_prefix", &ParseCall<kv::v1::WatchPrefixRequest>},
-    {"Lock", "kv_lock", &ParseCall<kv::v1::LockRequest>},
-    {"Renew", "kv_renew", &ParseCall<kv::v1::RenewRequest>},
-    {"Unlock", "kv_unlock", &ParseCall<kv::v1::UnlockRequest>},
-    {"WatchLock", "kv_watch_lock", &ParseCall<kv::v1::WatchLockRequest>},
+    {"OpenBucket", kReadMethod, &ParseCall<kv::v1::OpenBucketRequest>},
+    {"Get", kReadMethod, &ParseCall<kv::v1::GetRequest>},
+    {"BatchGet", kReadMethod, &ParseCall<kv::v1::BatchGetRequest>},
+    {"List", kReadMethod, &ParseCall<kv::v1::ListRequest>},
+    {"Put", kWriteMethod, &ParseCall<kv::v1::PutRequest>},
+    {"Delete", kWriteMethod, &ParseCall<kv::v1::DeleteRequest>},
+    {"Increment", kWriteMethod, &ParseCall<kv::v1::IncrementRequest>},
+    {"Touch", kWriteMethod, &ParseCall<kv::v1::TouchRequest>},
+    {"Commit", kWriteMethod, &ParseCall<kv::v1::CommitRequest>},
+    {"BatchWrite", kWriteMethod, &ParseCall<kv::v1::BatchWriteRequest>},
+    {"DeletePrefix", kWriteMethod, &ParseCall<kv::v1::DeletePrefixRequest>},
+    {"Keep", kWriteMethod, &ParseCall<kv::v1::KeepRequest>},
+    {"Watch", kStreamMethod, &ParseCall<kv::v1::WatchRequest>},
+    {"WatchPrefix", kStreamMethod, &ParseCall<kv::v1::WatchPrefixRequest>},
+    {"Lock", kStreamMethod, &ParseCall<kv::v1::LockRequest>},
+    {"Renew", kWriteMethod, &ParseCall<kv::v1::RenewRequest>},
+    {"Unlock", kWriteMethod, &ParseCall<kv::v1::UnlockRequest>},
+    {"WatchLock", kStreamMethod, &ParseCall<kv::v1::WatchLockRequest>},
 });
-
-std::vector<std::string> MethodLabels() {
-  std::vector<std::string> labels;
-  labels.reserve(kKeyValueMethods.size());
-  for (const KeyValueMethod& method : kKeyValueMethods) labels.emplace_back(method.label);
-  return labels;
-}
 
 // Returns the labels of the native API's results, in the order of gRPC's codes.
 std::vector<std::string> LabelsOfCodes() {
@@ -120,16 +116,17 @@ absl::Status CheckRequestSize(const std::string& message) {
 
 class KeyValueService::Handler : public CallHandler {
  public:
-  Handler(KeyValueService& service, const IncomingCall& incoming, size_t method)
+  Handler(KeyValueService& service, const IncomingCall& incoming, const KeyValueMethod& method)
       : service_(service),
+        method_(method),
         start_{service.totals_, incoming.call,
-               access::CallGuard::For(service.parts_.authorizer, incoming), method} {}
+               access::CallGuard::For(service.parts_.authorizer, incoming), method.kind} {}
 
   void OnMessage(std::string message) override {
     if (std::exchange(has_request_, true)) return Refuse("a call takes one request");
     if (const absl::Status fits = CheckRequestSize(message); !fits.ok())
       return Refuse(fits.message());
-    std::optional<ParsedCall> parsed = kKeyValueMethods[start_.method].parse(message);
+    std::optional<ParsedCall> parsed = method_.parse(message);
     if (!parsed.has_value()) return Refuse("the request cannot be parsed; keys must be UTF-8");
     start_.is_stream = parsed->subject.has_value();
     start_.request_bytes = message.size();
@@ -159,6 +156,7 @@ class KeyValueService::Handler : public CallHandler {
   }
 
   KeyValueService& service_;
+  const KeyValueMethod& method_;
   ServedCall::Start start_;
   bool has_request_ = false;
   CallPointer call_;
@@ -168,7 +166,8 @@ KeyValueService::KeyValueService(KeyValueParts parts,
                                  const std::vector<std::unique_ptr<DataPath>>& paths,
                                  Random& random)
     : parts_(std::move(parts)),
-      totals_(new KeyValueTotals{RequestMetrics(MethodLabels(), LabelsOfCodes())}) {
+      totals_(new KeyValueTotals{
+          RequestMetrics({"kv_read", "kv_write", "kv_stream"}, LabelsOfCodes())}) {
   const uint64_t prefix_bytes_max = BufferLimit(256 << 20, 48 << 20);
   for (const auto& path : paths)
     shards_.push_back(
@@ -182,7 +181,7 @@ absl::StatusOr<std::unique_ptr<CallHandler>> KeyValueService::Accept(const Incom
       kKeyValueMethods, incoming.method.substr(kKeyValuePrefix.size()), &KeyValueMethod::name);
   if (method == kKeyValueMethods.end())
     return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
-  return std::make_unique<Handler>(*this, incoming, method - kKeyValueMethods.begin());
+  return std::make_unique<Handler>(*this, incoming, *method);
 }
 
 void KeyValueService::NoteTime(int64_t time_us) {
