@@ -29,8 +29,8 @@ class UserPath:
         self.sdk_count = 0  # boto3 and redis-py have each written the numbers below this.
 
     def run(self) -> None:
-        for step in (self.start, self.write, self.kill_a_node, self.scale_out, self.scale_gateways, self.upgrade,
-                     self.find_in_prometheus, self.cache_in_sdks):
+        for step in (self.start, self.write, self.kill_a_node, self.kill_everything, self.scale_out,
+                     self.scale_gateways, self.upgrade, self.find_in_prometheus, self.cache_in_sdks):
             step()
             self.cluster.report(step.__name__.replace("_", " "))
 
@@ -63,6 +63,16 @@ class UserPath:
         self.cluster.await_metric("count(ringleader_cluster_node_alive == 0) == 1")
         self.cluster.engine.docker("start", victim)
         self.cluster.await_health()
+
+    def kill_everything(self) -> None:
+        """The nodes start first, and in reverse, so they get other IP addresses and find no coordinator."""
+        servers = self.cluster.servers()
+        self.cluster.engine.docker("kill", *servers.values())
+        for name in sorted(servers, reverse=True):
+            self.cluster.engine.docker("start", servers[name])
+        self.cluster.await_health()
+        self.read_back()
+        self.write_with_sdks()
 
     def scale_out(self) -> None:
         # `up` must also replace this container with the same node.
