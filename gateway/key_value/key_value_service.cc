@@ -116,17 +116,18 @@ absl::Status CheckRequestSize(const std::string& message) {
 
 class KeyValueService::Handler : public CallHandler {
  public:
-  Handler(KeyValueService& service, const IncomingCall& incoming, const KeyValueMethod& method)
+  Handler(KeyValueService& service, const IncomingCall& incoming, size_t method)
       : service_(service),
         method_(method),
         start_{service.totals_, incoming.call,
-               access::CallGuard::For(service.parts_.authorizer, incoming), method.kind} {}
+               access::CallGuard::For(service.parts_.authorizer, incoming),
+               kKeyValueMethods[method].kind} {}
 
   void OnMessage(std::string message) override {
     if (std::exchange(has_request_, true)) return Refuse("a call takes one request");
     if (const absl::Status fits = CheckRequestSize(message); !fits.ok())
       return Refuse(fits.message());
-    std::optional<ParsedCall> parsed = method_.parse(message);
+    std::optional<ParsedCall> parsed = kKeyValueMethods[method_].parse(message);
     if (!parsed.has_value()) return Refuse("the request cannot be parsed; keys must be UTF-8");
     start_.is_stream = parsed->subject.has_value();
     start_.request_bytes = message.size();
@@ -156,7 +157,7 @@ class KeyValueService::Handler : public CallHandler {
   }
 
   KeyValueService& service_;
-  const KeyValueMethod& method_;
+  const size_t method_;  // in kKeyValueMethods
   ServedCall::Start start_;
   bool has_request_ = false;
   CallPointer call_;
@@ -181,7 +182,7 @@ absl::StatusOr<std::unique_ptr<CallHandler>> KeyValueService::Accept(const Incom
       kKeyValueMethods, incoming.method.substr(kKeyValuePrefix.size()), &KeyValueMethod::name);
   if (method == kKeyValueMethods.end())
     return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
-  return std::make_unique<Handler>(*this, incoming, *method);
+  return std::make_unique<Handler>(*this, incoming, method - kKeyValueMethods.begin());
 }
 
 void KeyValueService::NoteTime(int64_t time_us) {
