@@ -18,6 +18,10 @@ OK, PERMISSION_DENIED, UNAUTHENTICATED = 0, 7, 16
 SESSION, RELAY, RELAYED = (f"cache.v1.Cache/{name}" for name in ("Session", "Relay", "RelayedSession"))
 KEY = {"id": {"S": "a"}}
 TABLE = {"TableName": "pets"}
+OPEN = "open { takes_revocations: true }"
+BUCKET = 'bucket: "toys"'
+BUCKET_KEY = f'{BUCKET} key: "a"'
+LOCK = 'lock { name: "a" table: "kennels" }'
 SELECT = {"Statement": "SELECT * FROM pets WHERE id = 'a'"}
 
 # A client's request for each RPC, as its type and text. None: no client may call the RPC.
@@ -113,12 +117,25 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "cache.v1.Holders/Update": None,
     "cache.v1.Cache/Status": ("cache.v1.StatusRequest", ""),
     **{
-        method: ("cache.v1.ToNode", f"open {{}} fills {{ request {{ table_id: 1 get {{ key: {KEY_BYTES} }} }} }}")
+        method: ("cache.v1.ToNode", f"{OPEN} fills {{ request {{ table_id: 1 get {{ key: {KEY_BYTES} }} }} }}")
         for method in (SESSION, RELAY)
     },
     RELAYED: None,
     "data.v1.Data/Execute": ("data.v1.Request", f'table_name: "pets" get {{ key: {KEY_BYTES} }}'),
     "data.v1.Data/Exchange": ("data.v1.RequestFrame", f'requests {{ table_name: "pets" get {{ key: {KEY_BYTES} }} }}'),
+    **{
+        f"kv.v1.KeyValue/{name}": (f"kv.v1.{name}Request", text)
+        for name, text in {
+            **dict.fromkeys(("Get", "Put", "Delete", "Increment", "Touch", "Watch"), BUCKET_KEY),
+            **dict.fromkeys(("List", "DeletePrefix", "WatchPrefix"), f'{BUCKET} prefix: "a"'),
+            **dict.fromkeys(("Commit", "BatchWrite"), f'{BUCKET} writes {{ key: "a" }}'),
+            **dict.fromkeys(("Lock", "WatchLock"), LOCK),
+            **dict.fromkeys(("Renew", "Unlock"), f"holding {{ {LOCK} holder: 1 }}"),
+            "OpenBucket": 'bucket: "absent"',  # the cluster map shows those that exist
+            "BatchGet": f'{BUCKET} keys: "a"',
+            "Keep": f"{BUCKET_KEY} owner: 1",
+        }.items()
+    },
 }
 NEEDS_NO_PERMISSION = {"coordinator.v1.Cluster/Watch", "access.v1.Access/Ticket"}
 FOR_NODES = {
@@ -261,6 +278,10 @@ class MatrixTest(SecuredTest):
         self.create_table("pets", "id", StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
         self.iam.create_role(RoleName="open", AssumeRolePolicyDocument=trust("*"))
         allowed = MatrixTest.allowed = self.create_user("allowed", allow("*"))
+        for name, text in (("OpenBucket", f"{BUCKET} ordered: true"), ("Lock", LOCK)):
+            message = protoc("encode", f"kv.v1.{name}Request", text.encode())
+            status, _ = self.grpc("coordinator", f"kv.v1.KeyValue/{name}", message, self.secret_metadata(allowed))
+            self.assertEqual(status, OK)
         revoked = self.create_user("revoked", allow("*"))
         denied = self.create_user("denied", allow("*"), deny("*"))
         nobody = self.create_user("nobody")
@@ -337,7 +358,7 @@ class MatrixTest(SecuredTest):
                 self.check_refused(method, protoc("encode", row[0], row[1].encode()))
 
     def test_cached_queries_refuse_bad_callers_and_a_relay_has_no_rights_of_its_own(self) -> None:
-        fill = protoc("encode", "cache.v1.ToNode", b"open {} fills { request { table_id: 1 query {} } }")
+        fill = protoc("encode", "cache.v1.ToNode", f"{OPEN} fills {{ request {{ table_id: 1 query {{}} }} }}".encode())
         for method in (SESSION, RELAY):
             self.check_refused(method, fill)
         for role in ("coordinator", "gateway"):
@@ -424,7 +445,7 @@ class MatrixTest(SecuredTest):
                 self.assertNotRegex(
                     self.post("dynamodb", headers, body, self.allowed), "__type|AccessDenied", operation
                 )
-        self.assertEqual(self.dynamodb.list_tables()["TableNames"], ["pets"])
+        self.assertEqual(self.dynamodb.list_tables()["TableNames"], ["kennels", "pets", "toys"])
 
     def test_every_iam_action_refuses_bad_callers(self) -> None:
         rows = re.findall(
