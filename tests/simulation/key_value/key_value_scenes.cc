@@ -212,7 +212,8 @@ class KeyValueScenes {
       simulation_.RunFor(milliseconds(200));
     }
     auto last = locks_[2].LockAsync("dead");
-    simulation_.RunFor(seconds(1));
+    // The holder renews meanwhile, so the waiter's first read of the lock is outdated.
+    simulation_.RunFor(seconds(3));
     world_.Pause(kClientHosts + 1 + kDyingClient);
     for (std::stop_source& stop : leaving) {
       simulation_.RunFor(milliseconds(1300));
