@@ -315,9 +315,17 @@ uint64_t LogImplementation::OldestNeeded() const {
 // Where preallocated space becomes data, a sync has the file system write its journal too, and what
 // that waits for: half as long again, and much more beside somebody who writes large files. Where
 // blocks were written before it is the data alone. So zeros go ahead of small batches, of which
-// there may be hundreds a second.
+// there may be hundreds a second. The zeros double what is written, which costs more than that
+// when batches are larger on average.
 absl::Status LogImplementation::ZeroAhead(uint64_t end_bytes, uint64_t batch_bytes) {
-  if (end_bytes <= active_.zeroed_to || batch_bytes > kZeroAheadBytes / 4) return absl::OkStatus();
+  constexpr uint64_t kAveragedBatches = 8;
+  uint64_t& average = active_.average_batch_bytes;
+  average = (average * (kAveragedBatches - 1) + std::min(batch_bytes, kZeroAheadBytes)) /
+            kAveragedBatches;
+  if (end_bytes <= active_.zeroed_to || batch_bytes > kZeroAheadBytes / 4 ||
+      average > kZeroAheadBytes / 16) {
+    return absl::OkStatus();
+  }
   static const std::string* const zeros = new std::string(kZeroAheadBytes, '\0');
   const uint64_t bytes = std::min(kZeroAheadBytes, active_.size_bytes - end_bytes);
   RETURN_IF_ERROR(active_.file->WriteAt(end_bytes, {absl::string_view(*zeros).substr(0, bytes)}));

@@ -44,7 +44,8 @@ struct Active {
   uint64_t size_bytes = 0;  // preallocated
   uint64_t end_bytes = 0;   // where the next batch goes
   uint64_t zeroed_to = 0;   // up to here every block has been written before, or is a batch's
-  bool fresh = false;       // nothing in it but what begins every segment
+  uint64_t average_batch_bytes = 0;
+  bool fresh = false;  // nothing in it but what begins every segment
 };
 
 // One sealed segment, as it stands in the index when its scrub begins.
