@@ -198,6 +198,10 @@ class Core {
   // fill it (rule 11). Only the order that makes it a first voter, or another replica in its place,
   // helps.
   bool unfillable() const { return refused_to_vote_ && Forgetful(); }
+  // Returns true if no snapshot that counts this replica as a voter may fill it.
+  bool is_forgetful() const { return Forgetful(); }
+  // Records that such a snapshot was refused before its data came.
+  void NoteRefusedSnapshot() { refused_to_vote_ |= Forgetful(); }
   // For how long, before they voted for this leader, those of a quorum had confirmed nothing to any
   // other: not counting itself, which the owner knows of. 0 unless they said so.
   uint64_t voters_quiet_us() const { return voters_quiet_us_; }

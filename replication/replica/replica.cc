@@ -228,6 +228,12 @@ void Replica::SnapshotStaged(Message message, absl::AnyInvocable<void(StagedFate
   if (!taken) std::exchange(snapshot_decided_, nullptr)(StagedFate::kRefused);  // it came too late
 }
 
+void Replica::SnapshotRefused() {
+  if (closed_) return;
+  core_.NoteRefusedSnapshot();
+  UpdateView();
+}
+
 void Replica::SnapshotReported(ReplicaId to, absl::StatusOr<Index> last) {
   if (closed_) return;
   if (last.ok()) refills_->SnapshotDelivered(to);
@@ -507,6 +513,7 @@ void Replica::UpdateView() {
   view_.base = core_.base_position().index;
   view_.transferee = core_.transferee();
   view_.unfillable = core_.unfillable();
+  view_.is_forgetful = core_.is_forgetful();
   view_.lost_end = core_.promised() != LogPosition{};
   // Compared as a whole: one that was taken back may be followed by another with the same index and
   // version.

@@ -110,6 +110,7 @@ struct ReplicaView {
   bool rebuilding = false;     // waits for a snapshot to replace state that was lost
   // Its group counts on it as a voter, and it has no log: no snapshot fills it (Core::unfillable).
   bool unfillable = false;
+  bool is_forgetful = false;  // Core::is_forgetful
   // Its log lacks entries that it once acknowledged (Core::promised): it can't lead, and votes only
   // for those who have them.
   bool lost_end = false;
@@ -242,6 +243,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // The data of a snapshot is complete in the directory of `message.snapshot.generation`. Only what
   // is refused may be removed: of an unknown one the next opening decides, by what the log says.
   void SnapshotStaged(Message message, absl::AnyInvocable<void(StagedFate)> decided);
+  // See Core::NoteRefusedSnapshot.
+  void SnapshotRefused();
   void SnapshotReported(ReplicaId to, absl::StatusOr<Index> last);
   // See Refills::SnapshotProgressed.
   void SnapshotProgressed(ReplicaId to, uint64_t write_bytes);

@@ -105,8 +105,9 @@ absl::Status SnapshotReceiver::Begin(const Key& key, SnapshotChunk& chunk) {
     return absl::OkStatus();
   }
   const bool counted = message.lost || IsVoter(message.snapshot.configuration, message.to);
-  if (counted && replica->view().unfillable && !MUTANT("wiped-voter-returns")) {
+  if (counted && replica->view().is_forgetful && !MUTANT("wiped-voter-returns")) {
     // As its core would (core_follower.cc), before all the data has come.
+    replica->PostToWorker([replica] { replica->SnapshotRefused(); });
     return absl::FailedPreconditionError("its group counts on it as a voter, and it has no log");
   }
   // A newer attempt for the same replica takes the place of an older one, also if the replica was

@@ -193,8 +193,8 @@ TEST_F(SnapshotTest, AnInstallationLeavesANewerTransferAlone) {
 }
 
 // A voter without a log takes no snapshot that counts on it (rule 11), and the leader offers one
-// again and again: what it has refused once is not sent whole each time.
-TEST_F(SnapshotTest, AVoterThatCanNotBeFilledIsSentNoDataAgain) {
+// again and again: it refuses each before its data.
+TEST_F(SnapshotTest, AVoterThatCanNotBeFilledIsSentNoData) {
   const NodeId wiped = Follower();
   WriteMany();
   world_.Kill(wiped);
@@ -206,10 +206,8 @@ TEST_F(SnapshotTest, AVoterThatCanNotBeFilledIsSentNoDataAgain) {
   ASSERT_TRUE(runtime.Find(1)->view().unfillable);
   const ReplicationCounters& leader = world_.machine(world_.LeaderOf(1)).runtime->counters();
   const uint64_t offers = leader.snapshots_not_sent.value();
-  const uint64_t bytes = runtime.counters().snapshot_bytes_received.value();
-  EXPECT_GT(bytes, 0u);
   Run(seconds(300));
-  EXPECT_EQ(runtime.counters().snapshot_bytes_received.value(), bytes);
+  EXPECT_EQ(runtime.counters().snapshot_bytes_received.value(), 0U);
   EXPECT_GT(leader.snapshots_not_sent.value(), offers) << "nobody tried";
 }
 
