@@ -38,10 +38,13 @@ bool MayHoldTables(FileSystem& file_system, const std::string& path) {
 void ReportStrain(const Registry::Usage& usage, coordinator::v1::ReplicaReport* report) {
   report->set_divisible_by_bytes(usage.divisible_by_bytes);
   report->set_divisible_by_load(usage.divisible_by_load);
+  report->set_file_bytes(usage.file_bytes);
+  report->set_purges(usage.purges);
   if (usage.reads + usage.writes == 0) return;
   report->mutable_strain()->set_applier_share(static_cast<float>(usage.applier_share));
   report->mutable_strain()->set_waiting_reads(static_cast<float>(usage.waiting_reads));
   report->mutable_strain()->set_compactions_lag(usage.compactions_lag);
+  report->mutable_strain()->set_disk_bound(usage.compactions_lag && usage.disk_bound);
 }
 
 }  // namespace

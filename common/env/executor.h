@@ -48,7 +48,7 @@ class Executor {
   // True in a task of this executor: for CHECKs of who calls.
   virtual bool IsCurrent() const = 0;
 
-  // Returns the time that its finished tasks have taken; zero if it is not measured. Thread-safe.
+  // Estimates the processor time of its finished tasks; zero if it is not measured. Thread-safe.
   virtual Duration BusyTime() const { return Duration(0); }
 
   // The executor whose task runs on this thread; null if there is none, or none that says so. What

@@ -1,6 +1,7 @@
 #include "common/env/task_queue.h"
 
 #include <algorithm>
+#include <ctime>
 
 namespace ringleader {
 namespace {
@@ -8,6 +9,16 @@ namespace {
 // Longer batches stay on the executor's own thread, where a wake-up is a small part of their cost.
 constexpr Duration kTurnBatchMax = std::chrono::milliseconds(1);
 constexpr int kBatchTimeSmoothing = 8;
+// Reading a thread's processor time takes a system call, so short batches use the elapsed time.
+// The upper bound discounts one during which the thread was preempted.
+constexpr Duration kMeteredBatchMin = std::chrono::microseconds(100);
+constexpr Duration kUnmeteredBatchMax = 4 * kMeteredBatchMin;
+
+Duration ThreadProcessorTime() {
+  timespec time = {};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
 
 // The policy of the executor whose task runs on this thread. A thread that polls never blocks.
 thread_local TurnPolicy running_policy = TurnPolicy::kNeverBlocks;
@@ -117,7 +128,9 @@ void TaskQueue::Wake() {
 void TaskQueue::RunBatch() {
   running_ = true;
   batch_.swap(ready_);
+  const bool is_metered = batch_time_ >= kMeteredBatchMin;
   mutex_.Unlock();
+  const Duration used_before = is_metered ? ThreadProcessorTime() : Duration(0);
   const SteadyTime began = std::chrono::steady_clock::now();
   Executor* const outer = Executor::Current();
   const TurnPolicy outer_policy = running_policy;
@@ -130,9 +143,11 @@ void TaskQueue::RunBatch() {
   running_policy = outer_policy;
   set_current_(outer);
   const Duration took = std::chrono::steady_clock::now() - began;
+  const Duration used =
+      is_metered ? ThreadProcessorTime() - used_before : std::min(took, kUnmeteredBatchMax);
   mutex_.Lock();
   running_ = false;
-  busy_time_ += took;
+  busy_time_ += used;
   batch_time_ += (took - batch_time_) / kBatchTimeSmoothing;
 }
 

@@ -12,14 +12,8 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
-#include "common/process/resources.h"
 
 namespace ringleader {
-
-double ProcessorMeter::Cores() {
-  const double usable = UsableCores();
-  return std::min(usable, ReadCgroupLimits().cores.value_or(usable));
-}
 
 ProcessorMeter::Reading ProcessorMeter::Read() {
   Reading reading{.at = SystemClock().Now()};
@@ -39,7 +33,9 @@ ProcessorMeter::Reading ProcessorMeter::Read() {
     // They are user, nice, system, idle, iowait, irq, softirq and steal.
     std::array<uint64_t, 8> ticks = {};
     for (uint64_t& each : ticks) fields >> each;
+    ++reading.cores;
     reading.idle_ticks += ticks[3] + ticks[4];
+    reading.disk_wait_ticks += ticks[4];
     reading.ticks += std::accumulate(ticks.begin(), ticks.end(), uint64_t{0});
   }
   return reading;
@@ -48,13 +44,29 @@ ProcessorMeter::Reading ProcessorMeter::Read() {
 ProcessorShares ProcessorMeter::Measure() {
   const Reading before = std::exchange(last_, Read());
   const Duration elapsed = std::max(WaiterElapsed(before.at, last_.at), Duration(1));
-  const double own = std::min(1.0 * (last_.own - before.own) / elapsed / cores_, 1.0);
-  if (last_.ticks <= before.ticks || last_.idle_ticks < before.idle_ticks)
-    return {.idle = 0, .own = own};
-  const double idle = static_cast<double>(last_.idle_ticks - before.idle_ticks) /
-                      static_cast<double>(last_.ticks - before.ticks);
-  // A quota may end before the machine's cores do.
-  return {.idle = std::min(idle, 1 - own), .own = own};
+  Cores cores{.own = 1.0 * (last_.own - before.own) / elapsed};
+  // The kernel's count of waits can fall.
+  const auto cores_in = [&](uint64_t Reading::*ticks) {
+    return last_.cores *
+           static_cast<double>(std::max(last_.*ticks, before.*ticks) - before.*ticks) /
+           static_cast<double>(last_.ticks - before.ticks);
+  };
+  if (last_.ticks > before.ticks) {
+    cores.idle = cores_in(&Reading::idle_ticks);
+    cores.disk_wait = std::min(cores_in(&Reading::disk_wait_ticks), cores.idle);
+  }
+  return SharesOf(cores, planned_, quota_);
+}
+
+// Without a quota, the process can take every idle core of its host, whatever it has planned.
+ProcessorShares ProcessorMeter::SharesOf(const Cores& cores, double planned,
+                                         std::optional<double> quota) {
+  const double usable = std::min(planned, quota.value_or(planned));
+  const double left = quota.has_value() ? std::max(*quota - cores.own, 0.0) : cores.idle;
+  const double idle = std::min(std::min(cores.idle, left) / usable, 1.0);
+  return {.idle = idle,
+          .own = std::min(cores.own / usable, 1.0),
+          .disk_wait = cores.idle > 0 ? idle * cores.disk_wait / cores.idle : 0};
 }
 
 }  // namespace ringleader

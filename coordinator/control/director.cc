@@ -489,6 +489,8 @@ v1::StatusResponse Director::DescribeHealth(bool with_round_trips) const {
   AddUsage(store_.metadata(), observations_, statistics_, health);
   AddLags(store_.metadata(), observations_, health);
   for (std::string& warning : ClockWarnings()) health.add_warnings(std::move(warning));
+  for (std::string& warning : balancer_.splits().hindered().Warnings())
+    health.add_warnings(std::move(warning));
   if (const auto spread = clock_rates_.Measure(); spread.is_excessive())
     health.add_alarms(spread.Alarm());
   gateways_.AddTo(health, now);

@@ -58,9 +58,8 @@ Decision Balancer::Decide(const Metadata& metadata, const Observations& seen, co
     if (report != nullptr && round.alive.contains(node)) round.leaders[id] = {node, report};
     // One without a leader can neither go on nor be given up, and moves nothing: the others don't
     // wait for it.
-    if (!record.has_move() || !round.leaders.contains(id)) continue;
-    ++round.moves;
-    ++round.moves_into[record.move().add_node()];
+    if (record.has_move() && round.leaders.contains(id))
+      round.CountMove(id, record.move().add_node());
   }
   NoteMissing(round);
   NoteUnreached(round);

@@ -77,6 +77,7 @@ class Balancer {
   Decision Decide(const Metadata& metadata, const Observations& seen, const Instant& now);
 
   SplitPlanner& splits() { return splits_; }
+  const SplitPlanner& splits() const { return splits_; }
 
   // A new replica copies its leader, so it could give wrong data a majority. The balancer therefore
   // neither splits nor moves a disputed partition, and leaves its leader in place.
@@ -137,7 +138,6 @@ class Balancer {
   void AdvanceRemoval(Round& round, const v1::PartitionRecord& record);
   void PlanMoves(Round& round);
   void EvenWeights(Round& round);
-  static uint64_t BytesOf(const Round& round, uint64_t partition);
   bool MustRepair(const Round& round, const std::set<uint64_t>& used) const;
   bool MayMove(const Round& round, const v1::PartitionRecord& record, const Move& move) const;
   void StartMove(Round& round, const v1::PartitionRecord& record, uint64_t to_node,

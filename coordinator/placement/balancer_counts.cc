@@ -69,7 +69,7 @@ uint64_t Balancer::NodeForAddition(const Round& round, const v1::PartitionRecord
         record.wish(), [node](const v1::Replica& replica) { return replica.node() == node; });
     if (has_replica || round.metadata.FindNode(node)->node().state() != v1::NODE_STATE_UP ||
         IsLeftAlone(round, node) || round.seen.at(node).hung_up ||
-        !round.seen.at(node).HasRoomFor(BytesOf(round, record.partition().id()))) {
+        !round.HasRoom(node, record.partition().id())) {
       continue;
     }
     best = std::min(best, {ReplicasInZoneOf(round.metadata, record, node), hosted.at(node), node});

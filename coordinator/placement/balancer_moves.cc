@@ -222,8 +222,7 @@ void Balancer::StartMove(Round& round, const v1::PartitionRecord& record, uint64
   command.set_add_node(to_node);
   command.set_remove_replica(remove_replica);
   command.set_reason(reason);
-  ++round.moves;
-  ++round.moves_into[to_node];
+  round.CountMove(record.partition().id(), to_node);
   round.planned.insert(record.partition().id());
 }
 
@@ -315,11 +314,6 @@ void Balancer::PlanReplacements(Round& round) const {
   }
 }
 
-uint64_t Balancer::BytesOf(const Round& round, uint64_t partition) {
-  const auto led = round.leaders.find(partition);
-  return led == round.leaders.end() ? 0 : led->second.report->bytes();
-}
-
 bool Balancer::MustRepair(const Round& round, const std::set<uint64_t>& used) const {
   return std::ranges::any_of(used, [&round](uint64_t node) {
     return round.dead.contains(node) ||
@@ -335,13 +329,14 @@ bool Balancer::MayMove(const Round& round, const v1::PartitionRecord& record,
     return false;
   }
   const uint64_t id = record.partition().id();
-  if (round.splitting.contains(id) || !round.seen.at(move.to).HasRoomFor(BytesOf(round, id)))
-    return false;
+  if (round.splitting.contains(id) || !round.HasRoom(move.to, id)) return false;
   const auto into = round.moves_into.find(move.to);
   if (into != round.moves_into.end() && into->second >= options_.moves_into_node_max) return false;
   if (IsFrozen(record) || !round.leaders.at(id).report->bad_file().empty()) return false;
   if (move.forced) return true;
   if (round.is_resizing || HasDifferingReplicas(round, id)) return false;
+  // The snapshot would carry keys that the partition is about to delete.
+  if (round.leaders.at(id).report->purges()) return false;
   // Only for balance: not while a replica is missing, as a move has moments in which one more is.
   return std::all_of(record.wish().begin(), record.wish().end(), [&](const v1::Replica& replica) {
     const v1::ReplicaReport* report = round.Replica(replica.node(), record.partition().id());
@@ -368,7 +363,7 @@ void Balancer::PlanMoves(Round& round) {
   // One that is left alone keeps what it has: only what others have to give up is moved meanwhile.
   // So does one without room, if a repair could otherwise choose it and wait.
   uint64_t largest = 0;
-  for (const auto& [id, led] : round.leaders) largest = std::max(largest, led.report->bytes());
+  for (const auto& [id, led] : round.leaders) largest = std::max(largest, round.BytesOf(id));
   const bool must_repair = MustRepair(round, used);
   bool is_partial = false;
   std::set<uint64_t> kept;

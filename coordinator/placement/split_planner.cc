@@ -66,6 +66,7 @@ void SplitPlanner::Reset() {
   requests_.clear();
   strained_.clear();
   extended_.clear();
+  hindered_.Reset();
   ordered_.clear();
   settled_since_.clear();
 }
@@ -102,8 +103,13 @@ std::optional<SplitCause> SplitPlanner::Wanted(uint64_t partition, const SplitRe
                                                const Instant& now) {
   if (requests_.contains(partition))
     return SplitCause{v1::SPLIT_REASON_OPERATOR, "`ringctl partition split`"};
-  const std::optional<SplitCause> load = reasons.OfLoad(partition);
-  const std::optional<SplitCause> extent = reasons.OfExtent(partition);
+  const auto unless_hindered = [&](std::optional<SplitCause> cause) -> std::optional<SplitCause> {
+    if (!cause.has_value() || cause->obstacle.empty()) return cause;
+    hindered_.Note(partition, *cause, now);
+    return std::nullopt;
+  };
+  const std::optional<SplitCause> load = unless_hindered(reasons.OfLoad(partition));
+  const std::optional<SplitCause> extent = unless_hindered(reasons.OfExtent(partition));
   const bool has_load_lasted = HasLasted(strained_, partition, load, now);
   const bool has_extent_lasted = HasLasted(extended_, partition, extent, now);
   return has_load_lasted ? load : has_extent_lasted ? extent : std::nullopt;
@@ -172,10 +178,13 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
       continue;
     }
     if (disputes.Contains(id) && !requests_.contains(id)) continue;
-    const std::optional<SplitCause> cause = Wanted(id, reasons, now);
-    if (!cause.has_value() || ordered >= kSplitsAtOnceMax ||
-        metadata.partitions().size() + splitting.size() >= kPartitionsMax ||
-        !CheckReadyToSplit(metadata, seen, record).ok()) {
+    std::optional<SplitCause> cause = Wanted(id, reasons, now);
+    if (!cause.has_value() || ordered >= kSplitsAtOnceMax) continue;
+    cause->obstacle = metadata.partitions().size() + splitting.size() >= kPartitionsMax
+                          ? "the cluster has the most partitions that it can have"
+                          : std::string(CheckReadyToSplit(metadata, seen, record).message());
+    if (!cause->obstacle.empty()) {
+      if (!record.has_move()) hindered_.Note(id, *cause, now);
       continue;
     }
     ++ordered;
@@ -184,6 +193,7 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
     for (const v1::Replica& replica : record.wish())
       *decision.orders[replica.node()].add_seal() = seal;
   }
+  hindered_.EndRound();
   DestroyParents(metadata, seen, leaders, now, decision);
 }
 

@@ -19,6 +19,7 @@
 #include "coordinator/metadata/metadata.h"
 #include "coordinator/placement/decision.h"
 #include "coordinator/placement/divergences.h"
+#include "coordinator/placement/hindered_splits.h"
 #include "coordinator/placement/observations.h"
 #include "coordinator/placement/split_reasons.h"
 
@@ -39,6 +40,7 @@ class SplitPlanner {
   void Decide(const Metadata& metadata, const Observations& seen, const PartitionLeaders& leaders,
               const Disputes& disputes, const Instant& now, Decision& decision,
               std::set<uint64_t>& splitting);
+  const HinderedSplits& hindered() const { return hindered_; }
 
  private:
   struct Requested {
@@ -62,6 +64,7 @@ class SplitPlanner {
   std::map<uint64_t, Requested> requests_;  // all by partition
   Onsets strained_;
   Onsets extended_;
+  HinderedSplits hindered_{options_.strain_for};
   std::map<uint64_t, v1::SplitReason> ordered_;
   std::map<uint64_t, Instant> settled_since_;  // of parents whose children have had leaders
 };

@@ -38,8 +38,9 @@ struct SplitOptions {
 
 struct SplitCause {
   v1::SplitReason reason = v1::SPLIT_REASON_NONE;
-  std::string evidence;   // for the log
-  Duration must_last{0};  // before the partition splits
+  std::string evidence;       // for the log
+  Duration must_last{0};      // before the partition splits
+  std::string obstacle = {};  // if it is not empty, this is why a split would not help
 };
 
 class SplitReasons {
@@ -48,7 +49,7 @@ class SplitReasons {
   SplitReasons(const SplitOptions& options, const Metadata& metadata, const Observations& seen,
                const PartitionLeaders& leaders);
 
-  // Both take a partition that has a leader.
+  // Both take a partition that has a leader. They prefer a cause without an obstacle.
   std::optional<SplitCause> OfLoad(uint64_t partition) const;
   std::optional<SplitCause> OfExtent(uint64_t partition) const;
 
@@ -63,7 +64,10 @@ class SplitReasons {
   bool HasSpareApplier(uint64_t node) const;
   uint64_t FindRoomyNode(uint64_t strained, v1::SplitReason reason) const;
   std::optional<SplitCause> OfProcessor(uint64_t partition, const PartitionLeader& leader) const;
-  std::optional<SplitCause> OfDisk(const PartitionLeader& leader) const;
+  std::optional<SplitCause> OfCompactions(const PartitionLeader& leader) const;
+  std::optional<SplitCause> OfReads(const PartitionLeader& leader) const;
+  std::optional<SplitCause> OfRate(const PartitionLeader& leader) const;
+  std::string ObstacleToLoadSplit(const PartitionLeader& leader, v1::SplitReason reason) const;
 
   const SplitOptions& options_;
   const Metadata& metadata_;

@@ -43,7 +43,8 @@ struct AlarmKind {
   const char* step = "";
 };
 constexpr auto kAlarmKinds = std::to_array<AlarmKind>(
-    {{"cannot be reached", "links"},
+    {{" does not split ", "placement"},
+     {"cannot be reached", "links"},
      {"unreachable from", "links"},
      {" cannot reach ", "links"},
      {"only small packets", "links"},

@@ -19,8 +19,11 @@ constexpr Duration kSpacePeriod = std::chrono::seconds(1);
 // written.
 constexpr Duration kFillHoldMax = std::chrono::milliseconds(100);
 // A large child first compacts the files that it has inherited, and may split again meanwhile.
-constexpr Duration kForeignPurgeAfter = std::chrono::seconds(30);
+constexpr Duration kForeignPurgeAfter = std::chrono::seconds(10);
 constexpr uint64_t kPromptlyPurgedBytesMax = 64 << 20;
+// A partition with more of the ring is likely to split, and each child rewrites the files at its
+// edges.
+constexpr uint64_t kWideTokens = UINT64_MAX / 5;
 constexpr Duration kPurgeStepMax = std::chrono::milliseconds(10);
 constexpr size_t kHeldFillsMax = 4096;
 constexpr size_t kHeldFillBytesMax = 4096;
@@ -62,7 +65,9 @@ absl::StatusOr<std::unique_ptr<Partition>> Partition::Open(
   StoreState first{.applied = initial, .previous = initial.last.index};
   // Without a first position it is a learner that waits for a snapshot, which brings the range.
   if (initial.last.index > 0) first.range = range;
-  ASSIGN_OR_RETURN(std::unique_ptr<Store> store, Store::Open(place.store, directory, first));
+  StorePlace store_place = place.store;
+  store_place.keeps_files_small = range.has_value() && range->last - range->first > kWideTokens;
+  ASSIGN_OR_RETURN(std::unique_ptr<Store> store, Store::Open(store_place, directory, first));
   std::unique_ptr<Partition> partition(new Partition(place, group, std::move(store)));
   RETURN_IF_ERROR(partition->state_.Load());
   partition->hasher_.LoadCursor();

@@ -18,11 +18,13 @@ constexpr uint64_t kPlanFileBytesMax = 64;
 absl::StatusOr<std::unique_ptr<replication::StateMachine>> PartitionFactory::Open(
     replication::GroupId group, replication::ReplicaId replica, absl::string_view directory,
     const replication::AppliedState& initial) {
-  // Only a new replica needs its plan. Read for every one, a damaged plan would keep a replica from
-  // opening for ever, also with the state that its peers send in place of what it can't open.
+  // Only a new replica needs its plan. The others take it as a hint, or a damaged plan would keep
+  // them from opening permanently, also with the state that their peers send.
   std::optional<model::TokenRange> range;
-  if (initial.last.index > 0) {
-    ASSIGN_OR_RETURN(range, ReadPlan(group, replica));
+  if (const auto plan = ReadPlan(group, replica); plan.ok()) {
+    range = *plan;
+  } else if (initial.last.index > 0) {
+    return plan.status();
   }
   ASSIGN_OR_RETURN(std::unique_ptr<Partition> partition,
                    Partition::Open(place_, group, directory, initial, range));

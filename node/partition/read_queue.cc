@@ -271,7 +271,9 @@ absl::StatusOr<data::v1::Response> ReadQueue::ServeTransaction(const data::v1::R
   const bool compares = request.transact_get().gets(0).has_unchanged();
   CapacityLimits* const capacity = compares ? nullptr : context_.CapacityOf(request);
   for (size_t i = 0; capacity != nullptr && i < plan.tables.size(); ++i) {
-    if (auto refusal = capacity->CheckRead(plan.tables[i]->record.id, &plan.tables[i]->schema))
+    const std::string attempt = request.trace_id() == 0 ? "" : absl::StrCat(request.trace_id());
+    const TableInfo& table = *plan.tables[i];
+    if (auto refusal = capacity->CheckRead(table.record.id, &table.schema, attempt))
       return *std::move(refusal);
   }
   ASSIGN_OR_RETURN(

@@ -128,8 +128,11 @@ class EnvWritableFile : public leveldb::WritableFile {
   leveldb::Status WriteBuffer() {
     if (buffer_.empty()) return leveldb::Status::OK();
     absl::Status written = env_.write_failure();
+    const Instant began = env_.clock_.Now();
     if (written.ok()) written = file_->Append(buffer_);
     if (written.ok()) written = file_->Flush();
+    CountWait(began);
+    if (!table_.empty()) env_.table_bytes_ += buffer_.size();
     if (written.ok() && is_manifest_) env_.manifest_bytes_ += buffer_.size();
     if (written_ != nullptr) written_->Add(buffer_.size());
     buffer_.clear();
@@ -140,7 +143,9 @@ class EnvWritableFile : public leveldb::WritableFile {
     if (leveldb::Status flushed = WriteBuffer(); !flushed.ok()) return flushed;
     unsynced_bytes_ = 0;
     absl::Status synced = env_.write_failure();
+    const Instant began = env_.clock_.Now();
     if (synced.ok()) synced = file_->Sync();
+    CountWait(began);
     if (!synced.ok() || named_) return Report(synced);
     const absl::Status named = env_.file_system_.SyncDirectory(directory_);
     named_ = named.ok();
@@ -156,6 +161,9 @@ class EnvWritableFile : public leveldb::WritableFile {
   }
 
  private:
+  void CountWait(const Instant& began) {
+    env_.disk_wait_ += HolderElapsed(began, env_.clock_.Now()).count();
+  }
   leveldb::Status Report(const absl::Status& status) {
     leveldb::Status result = env_.Written(status);
     if (result.ok() || !(copy_.has_value() || (is_manifest_ && env_.IsShielded()))) return result;

@@ -101,6 +101,10 @@ class LevelDbEnv : public leveldb::Env {
   // Returns how many bytes of the current MANIFEST have been written.
   uint64_t manifest_bytes() const { return manifest_bytes_; }
 
+  // Return the bytes that were written to table files, and the time of those writes and syncs.
+  uint64_t table_bytes() const { return table_bytes_; }
+  Duration disk_wait() const { return Duration(disk_wait_.load()); }
+
   // The database is about to be destroyed, which waits for the work under way: from now on that
   // does not stand behind other databases'.
   void BeginClosing();
@@ -167,6 +171,8 @@ class LevelDbEnv : public leveldb::Env {
   const std::shared_ptr<Background> background_;
   FlushShield shield_;
   std::atomic<uint64_t> manifest_bytes_ = 0;
+  std::atomic<uint64_t> table_bytes_ = 0;
+  std::atomic<Duration::rep> disk_wait_ = 0;
 
   mutable Mutex mutex_;
   uint64_t applied_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -31,6 +31,7 @@ MemtableBudget::Account::~Account() {
 void MemtableBudget::Account::Add(uint64_t bytes) {
   budget_.filling_ += bytes;
   filling_ += bytes;
+  total_ += bytes;
 }
 
 void MemtableBudget::Account::Frozen() {
@@ -38,9 +39,16 @@ void MemtableBudget::Account::Frozen() {
   budget_.filling_ -= bytes;
   budget_.frozen_ += bytes;
   frozen_ += bytes;
+  last_frozen_ = bytes;
 }
 
 void MemtableBudget::Account::Flushed() { budget_.frozen_ -= frozen_.exchange(0); }
+
+// Evenly written memtables are flushed at twice their average size, and a busier one later.
+uint64_t MemtableBudget::Account::ExpectedFlushBytes() const {
+  const uint64_t even = budget_.bytes_ / 4 * 5 / budget_.stores();
+  return std::min(budget_.FlushBytes(), std::max({even, last_frozen_.load(), filling_.load()}));
+}
 
 // Three eighths of the budget are left for the memtables that are being flushed.
 bool MemtableBudget::Account::ShouldFlush() const {

@@ -33,6 +33,10 @@ class MemtableBudget {
 
     double debt() const { return debt_; }
     uint64_t bytes() const { return filling_; }
+    // Returns all bytes that were ever added.
+    uint64_t total_bytes() const { return total_; }
+    // Estimates the size at which the budget will have this store flush.
+    uint64_t ExpectedFlushBytes() const;
     bool ShouldFlush() const;
     // Returns true if the store should take no more entries until a flush has ended.
     bool IsFull() const;
@@ -43,6 +47,8 @@ class MemtableBudget {
     MemtableBudget& budget_;
     std::atomic<uint64_t> filling_ = 0;
     std::atomic<uint64_t> frozen_ = 0;
+    std::atomic<uint64_t> last_frozen_ = 0;
+    std::atomic<uint64_t> total_ = 0;
     std::atomic<bool> can_flush_ = true;
     std::atomic<double> debt_ = 0;
   };

@@ -29,9 +29,6 @@ constexpr size_t kTableBlockBytes = 4096;
 constexpr int kOpenFilesMax = 500;
 constexpr int kBloomBitsPerKey = 10;
 constexpr int kFlushAttemptsMax = 4;
-// LevelDB blocks the freezing of a memtable at the second number of files in level 0.
-constexpr int kLevelZeroFilesCalm = 7;
-constexpr int kLevelZeroFilesStop = 12;
 // Two more memtables may be flushed before a damaged store looks again.
 constexpr int kLevelZeroFilesPausedMax = kLevelZeroFilesStop - 3;
 // A compaction needs room for up to 25 files, so only a large disk gets large ones.
@@ -113,7 +110,8 @@ absl::Status Store::OpenDatabase() {
     // The store freezes memtables itself. LevelDB's limit, at which a write may block, is the last
     // resort.
     options.write_buffer_size = 2 * place_.budgets->memtables.memtable_bytes_max();
-    if (place_.file_system.FreeBytes(directory_).value_or(0) >= kLargeTablesFreeBytesMin)
+    if (!place_.keeps_files_small &&
+        place_.file_system.FreeBytes(directory_).value_or(0) >= kLargeTablesFreeBytesMin)
       options.max_file_size = kLargeTableBytes;
   }
   options.max_open_files = kOpenFilesMax;
@@ -460,15 +458,25 @@ void Store::Maintain(bool leads) {
   // An idle database with a frozen memtable has failed, which the attempt reveals.
   if (account.ShouldFlush() || (env_.IsIdle() && env_.has_frozen_memtable())) StartFlush();
   account.set_can_flush(CanFreeze());
-  const int files = env_.IsIdle() ? 0 : LevelZeroFiles();
-  env_.set_urgency(files);
-  const double by_files = static_cast<double>(files - kLevelZeroFilesCalm) /
-                          (kLevelZeroFilesStop - kLevelZeroFilesCalm);
+  env_.set_urgency(env_.IsIdle() ? 0 : LevelZeroFiles());
+  Pace(leads);
   const double fill =
       static_cast<double>(account.bytes()) / static_cast<double>(budget.memtable_bytes_max());
-  account.set_debt(leads ? std::max(by_files, 2 * (fill - 1)) : 0);
+  account.set_debt(leads ? std::max(pace_.debt(), 2 * (fill - 1)) : 0);
   recent_items_.Resize(std::min(
       std::bit_floor(place_.budgets->recent_items_bytes / budget.stores()), kRecentItemsBytesMax));
+}
+
+void Store::Pace(bool leads) {
+  const bool is_busy = !env_.IsIdle();
+  if (!leads || !is_busy) pace_.ClearDebt();
+  const Instant now = place_.clock.Now();
+  const Duration elapsed = HolderElapsed(paced_, now);
+  if (elapsed < CompactionPace::kPeriod) return;
+  paced_ = now;
+  const MemtableBudget::Account& account = *env_.memtables();
+  pace_.Measure({account.total_bytes(), env_.table_bytes(), env_.disk_wait()}, is_busy, elapsed);
+  if (leads && is_busy) pace_.Adjust({Measure(), account.bytes(), account.ExpectedFlushBytes()});
 }
 
 void Store::Checkpoint() {

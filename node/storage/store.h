@@ -30,6 +30,7 @@
 #include "leveldb/db.h"
 #include "leveldb/write_batch.h"
 #include "node/damage/damage_record.h"
+#include "node/storage/compaction_pace.h"
 #include "node/storage/empty_ranges.h"
 #include "node/storage/leveldb_env.h"
 #include "node/storage/reads/footprint.h"
@@ -61,6 +62,7 @@ struct StorePlace {
   // If set, it replaces `compactions`, `write_buffer_bytes` and `recent_items_bytes`.
   StorageBudgets* budgets = nullptr;
   bool compacts = true;  // false: as after Store::StopCompacting
+  bool keeps_files_small = false;
 };
 
 class Store {
@@ -134,6 +136,8 @@ class Store {
   void Maintain(bool leads);
   // Returns how far the flushes and compactions of a leader lag. Up to 0, they keep up.
   double debt() { return env_.memtables().has_value() ? env_.memtables()->debt() : 0; }
+  // Returns true if they lag for the disk's sake, so that more threads would not help.
+  bool is_disk_bound() const { return pace_.is_disk_bound(); }
   // Returns true if further writes may block or exceed the budget (StateMachine::IsCongested).
   bool IsCongested();
   // Not while a flush or compaction is due, as LevelDB might have the caller wait for that.
@@ -188,6 +192,7 @@ class Store {
   absl::Status FreezeMemtable();
   bool CanFreeze() const;
   void UpdatePause();
+  void Pace(bool leads);
   absl::Status ReadResult(const leveldb::Status& status, absl::string_view doing);
   absl::Status CheckCurrent() const;
   std::string TablePath(uint64_t number) const;
@@ -215,6 +220,8 @@ class Store {
   std::unique_ptr<leveldb::DB> database_;  // uses the two above
   std::unique_ptr<Reclaimer> reclaimer_;
   std::shared_ptr<SharedReader> loader_;  // null before its first use
+  CompactionPace pace_;
+  Instant paced_ = place_.clock.Now();
   EmptyRanges empty_ranges_;
   int64_t wasted_us_ = 0;  // by reads, since they last caused a compaction
   RecentItems recent_items_{place_.recent_items_bytes};

@@ -16,6 +16,7 @@ constexpr double kOnDemandBurstSeconds = 1;
 constexpr double kCapacityRetryMinMs = 20;
 constexpr double kCapacityRetryMaxMs = 1000;
 constexpr size_t kAdmittedAttemptsMax = 256;
+constexpr Duration kAdmissionLasts = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -82,27 +83,39 @@ void CapacityLimits::Charge(uint64_t id, Bucket Share::*kind, double units) {
   bucket.last_charge = units;
 }
 
+bool CapacityLimits::HasAdmitted(uint64_t table, absl::string_view attempt) const {
+  if (attempt.empty()) return false;
+  return std::any_of(admitted_.rbegin(), admitted_.rend(), [&](const Admitted& each) {
+    return each.table == table && each.attempt == attempt &&
+           WaiterElapsed(each.at, clock_.Now()) < kAdmissionLasts;
+  });
+}
+
+void CapacityLimits::Admit(uint64_t table, absl::string_view attempt) {
+  if (attempt.empty()) return;
+  if (admitted_.size() == kAdmittedAttemptsMax) admitted_.pop_front();
+  admitted_.push_back({table, std::string(attempt), clock_.Now()});
+}
+
 std::optional<data::v1::Response> CapacityLimits::CheckRead(uint64_t id,
-                                                            const model::TableSchema* table) {
+                                                            const model::TableSchema* table,
+                                                            absl::string_view attempt) {
   MutexLock lock(mutex_);
-  return Check(id, table, &Share::reads);
+  if (HasAdmitted(id, attempt)) return std::nullopt;
+  if (auto refusal = Check(id, table, &Share::reads)) return refusal;
+  Admit(id, attempt);
+  return std::nullopt;
 }
 
 std::optional<data::v1::Response> CapacityLimits::CheckWrite(const model::TableSchema& table,
                                                              absl::string_view attempt) {
   MutexLock lock(mutex_);
-  const auto is_same = [&](const auto& each) {
-    return each.first == table.id && each.second == attempt;
-  };
-  if (!attempt.empty() && std::any_of(admitted_.rbegin(), admitted_.rend(), is_same))
-    return std::nullopt;
+  if (HasAdmitted(table.id, attempt)) return std::nullopt;
   for (const model::IndexSchema& index : table.global_indexes) {
     if (auto refusal = Check(index.id, &table, &Share::writes)) return refusal;
   }
-  std::optional<data::v1::Response> refusal = Check(table.id, &table, &Share::writes);
-  if (refusal.has_value() || attempt.empty()) return refusal;
-  if (admitted_.size() == kAdmittedAttemptsMax) admitted_.pop_front();
-  admitted_.emplace_back(table.id, attempt);
+  if (auto refusal = Check(table.id, &table, &Share::writes)) return refusal;
+  Admit(table.id, attempt);
   return std::nullopt;
 }
 

@@ -38,9 +38,10 @@ class CapacityLimits {
 
   // Both return the refusal if there is no capacity. A write also needs that of the global indexes.
   // The refusal takes its names from `table`.
-  std::optional<data::v1::Response> CheckRead(uint64_t id,
-                                              const model::TableSchema* table = nullptr);
   // All parts of one `attempt` of a transaction pass if its first does, as in a single partition.
+  std::optional<data::v1::Response> CheckRead(uint64_t id,
+                                              const model::TableSchema* table = nullptr,
+                                              absl::string_view attempt = {});
   std::optional<data::v1::Response> CheckWrite(const model::TableSchema& table,
                                                absl::string_view attempt = {});
   // `factor` is 0.5 for an eventually consistent read and 2 in a transaction.
@@ -63,6 +64,15 @@ class CapacityLimits {
     bool provisioned = false;
   };
 
+  struct Admitted {
+    uint64_t table = 0;
+    std::string attempt;
+    Instant at;
+  };
+
+  bool HasAdmitted(uint64_t table, absl::string_view attempt) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Admit(uint64_t table, absl::string_view attempt) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::optional<data::v1::Response> Check(uint64_t id, const model::TableSchema* table,
                                           Bucket Share::*kind)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -73,8 +83,8 @@ class CapacityLimits {
   std::atomic<bool> is_active_ = false;
   Mutex mutex_;
   std::map<uint64_t, Share> shares_ ABSL_GUARDED_BY(mutex_);
-  // The newest attempts that have passed, each with its table.
-  std::deque<std::pair<uint64_t, std::string>> admitted_ ABSL_GUARDED_BY(mutex_);
+  // The newest attempts that have passed.
+  std::deque<Admitted> admitted_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace ringleader

@@ -84,9 +84,11 @@ absl::Status PartitionState::LoadSplits() {
 std::vector<model::KeyRange> PartitionState::ForeignRanges(const model::TokenRange& own,
                                                            uint64_t foreign_sequence) const {
   std::vector<model::KeyRange> ranges;
+  const model::Token end =
+      MUTANT("child-range-cut-short") ? own.last - (own.last - own.first) / 4 : own.last;
   for (const uint64_t id : UsedIds()) {
     if (own.first > 0) ranges.push_back(model::TableRange(id, {0, own.first - 1}));
-    if (own.last < UINT64_MAX) ranges.push_back(model::TableRange(id, {own.last + 1, UINT64_MAX}));
+    if (own.last < UINT64_MAX) ranges.push_back(model::TableRange(id, {end + 1, UINT64_MAX}));
   }
   if (foreign_sequence == 0) return ranges;
   for (const auto& [stream, last] : streams_)

@@ -78,9 +78,11 @@ class Registry {
     double writes = 0;
     bool divisible_by_bytes = false;
     bool divisible_by_load = false;
-    double applier_share = 0;  // these three are coordinator.v1.Strain
+    double applier_share = 0;  // these four are coordinator.v1.Strain
     double waiting_reads = 0;
     bool compactions_lag = false;
+    bool disk_bound = false;
+    bool purges = true;       // as in ReplicaReport; true until the first measurement
     uint64_t file_bytes = 0;  // `bytes`, and the data that a split has given away
     uint64_t index_bytes = 0;
     std::map<uint64_t, uint64_t> stream_bytes = {};  // by stream

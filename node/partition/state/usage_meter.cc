@@ -21,6 +21,10 @@ constexpr size_t kLoadSamples = 128;
 // Each half must get at least an eighth.
 constexpr uint64_t kSmallestShare = 8;
 constexpr int kMedianSteps = 32;
+// A move waits for a purge that frees this much and an eighth of the files. It waits for a limited
+// time, because a purge needs disk space that only the move may bring.
+constexpr uint64_t kAwaitedPurgeBytesMin = 1 << 20;
+constexpr Duration kPurgeAwaitedFor = std::chrono::minutes(5);
 
 }  // namespace
 
@@ -122,7 +126,7 @@ std::optional<model::Token> UsageMeter::MedianOfBytes() const {
   return below >= above ? around.first : around.last + 1;
 }
 
-uint64_t UsageMeter::OwnBytes() {
+void UsageMeter::MeasureOwnBytes(const Instant& now) {
   const Store& store = context_.state.store();
   uint64_t foreign = 0;
   if (has_foreign_bytes_) {
@@ -134,7 +138,10 @@ uint64_t UsageMeter::OwnBytes() {
   // Receipts last only for minutes, and must not cause a split, which is permanent.
   const model::KeyRange receipts = CallReceiptKeys();
   const uint64_t all = store.ApproximateBytes();
-  return all - std::min(all, foreign + store.ApproximateBytes(receipts.start, receipts.limit));
+  usage_.bytes =
+      all - std::min(all, foreign + store.ApproximateBytes(receipts.start, receipts.limit));
+  usage_.purges = has_foreign_bytes_ && foreign > std::max(kAwaitedPurgeBytesMin, all / 8) &&
+                  WaiterElapsed(opened_, now) < kPurgeAwaitedFor;
 }
 
 // The parts change only with the table files, so an idle partition pays nothing for its tables.
@@ -166,11 +173,12 @@ void UsageMeter::Maintain(const Instant& now, bool leads) {
   const double seconds = std::chrono::duration<double>(elapsed).count();
   usage_.reads = std::round(static_cast<double>(std::exchange(reads_, 0)) / seconds);
   usage_.writes = std::round(static_cast<double>(std::exchange(writes_, 0)) / seconds);
-  usage_.bytes = OwnBytes();
+  MeasureOwnBytes(now);
   MeasureKinds();
   usage_.applier_share = 1.0 * std::exchange(busy_, Duration(0)) / elapsed;
   usage_.waiting_reads = 1.0 * std::exchange(parked_, Duration(0)) / elapsed;
   usage_.compactions_lag = std::exchange(has_lagged_, false);
+  usage_.disk_bound = context_.state.store().is_disk_bound();
   usage_.divisible_by_load = std::exchange(sampled_, 0) > 0 && MedianOfLoad().has_value();
   const uint64_t change =
       std::max(usage_.bytes, judged_bytes_) - std::min(usage_.bytes, judged_bytes_);

@@ -34,11 +34,12 @@ class UsageMeter {
   void Sample(const data::v1::Request& request, uint64_t copies);
   std::optional<model::Token> TokenOf(const data::v1::Request& request) const;
   uint64_t ItemBytes(const std::vector<uint64_t>& ids, const model::TokenRange& tokens) const;
-  uint64_t OwnBytes();
+  void MeasureOwnBytes(const Instant& now);
   void MeasureKinds();
 
   const ReplicaContext context_;
   Instant measured_;
+  const Instant opened_ = measured_;
   uint64_t reads_ = 0;  // since then
   uint64_t writes_ = 0;
   Duration busy_{0};

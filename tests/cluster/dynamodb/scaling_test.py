@@ -94,6 +94,21 @@ class ThroughputTest(unittest.TestCase):
                              ["None", reason], raised.exception)
             db.put_item(TableName=unlimited, Item=free, ConditionExpression="attribute_not_exists(id)")
 
+    def test_a_transaction_within_the_limit_passes_in_any_number_of_partitions(self) -> None:
+        cluster = GatewayCluster(coordinators=1)
+        cluster.commands["coordinator-0"].append("--enforce-throughput")
+        with cluster:
+            db = client(cluster)
+            table = cluster.create_table("id", OnDemandThroughput={"MaxWriteRequestUnits": 100,
+                                                                   "MaxReadRequestUnits": 100})
+            keys = [strings(id=str(number)) for number in range(100)]
+            for _ in range(3):
+                time.sleep(5)
+                db.transact_write_items(TransactItems=[{"Put": {"TableName": table, "Item": key}} for key in keys])
+                answer = db.transact_get_items(TransactItems=[{"Get": {"TableName": table, "Key": key}}
+                                                              for key in keys])
+                self.assertEqual([each["Item"] for each in answer["Responses"]], keys)
+
     def test_capacity_is_enforced_with_the_errors_of_dynamodb(self) -> None:
         cluster = GatewayCluster(coordinators=1)
         cluster.commands["coordinator-0"].append("--enforce-throughput")

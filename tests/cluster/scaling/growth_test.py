@@ -110,8 +110,23 @@ class GrowthTest(unittest.TestCase):
                 with cluster.costly_queries(keys=1):
                     time.sleep(WATCHED_SECONDS)
                 self.assertEqual(cluster.reasons(), {""})
+                self.assertRegex(cluster.log("coordinator-0", 1000), "partition 1 does not split .*one partition key")
                 with cluster.costly_queries(COLLECTIONS):
                     await_split()
+
+    def test_doctor_names_a_large_partition_that_cannot_split(self):
+        cluster = GrowingCluster(node_options=("--memtables-bytes", str(16 << 20)))
+        cluster.commands["coordinator-0"] += ["--split-bytes", str(8 << 20)]
+        with cluster:
+            cluster.ringctl("table", "create", "list", "--key", "id:S", "--sort", "at:N")
+            cluster.ringctl("import", "list", "-", stdin="".join(
+                json.dumps({"id": "one", "at": at, "text": os.urandom(50_000).hex()}) + "\n" for at in range(300)))
+
+            def findings():
+                return " ".join(cluster.ringctl("doctor", check=False).stdout.split())
+
+            await_true(120, lambda: "Partition 1 does not split" in findings(), findings, every=2)
+            self.assertIn("one partition key", findings())
 
     def test_servers_that_share_a_saturated_core_do_not_split(self):
         with GrowingCluster(lambda name: on_core(OWN_CORE)) as cluster:

@@ -159,6 +159,7 @@ MUTANTS = [
     Mutant("writes-ignore-locks", "transactions: a plain write passes a lock", CLUSTER, True),
     Mutant("writes-ignore-shared-locks", "transactions: a write passes the shared lock of a check", CLUSTER, True),
     Mutant("seals-undelivered", "splits: the parent seals with index changes left", CLUSTER, True),
+    Mutant("child-range-cut-short", "splits: a child discards the end of its own range", CLUSTER, True),
     Mutant("children-drop-locks", "splits: the children lose their parent's locks", CLUSTER, True),
     Mutant("acknowledges-unsynced", "7: an append is acknowledged before it is synced", RAFT),
     Mutant("always-sole-copy", "exactly once: a failed condition leaves no record though copies are about", DEPOSED, True),

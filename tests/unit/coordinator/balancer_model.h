@@ -147,7 +147,9 @@ class ModelCluster {
     balancer_.Reset(now_);
   }
 
-  std::map<uint64_t, uint64_t> bytes;       // by partition
+  std::map<uint64_t, uint64_t> bytes;  // by partition
+  uint64_t file_bytes = 0;             // of each partition
+  bool purges = false;
   std::map<uint64_t, uint64_t> free_bytes;  // by node; 0 is a full disk
   std::map<uint64_t, uint64_t> hashes;      // by replica; all are reported for one log index
 
@@ -160,8 +162,11 @@ class ModelCluster {
       if (node.up) Report(id);
     }
     for (auto& [id, seen] : seen_) {
-      for (auto& [partition, report] : seen.replicas)
+      for (auto& [partition, report] : seen.replicas) {
         report.set_bytes(bytes.contains(partition) ? bytes.at(partition) : 0);
+        report.set_file_bytes(file_bytes);
+        report.set_purges(purges);
+      }
       if (!free_bytes.contains(id)) continue;
       seen.free_bytes = free_bytes.at(id);
       seen.disk_full = seen.free_bytes == 0;

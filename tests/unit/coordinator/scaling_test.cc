@@ -214,6 +214,29 @@ TEST(WeightsTest, NoReplicaMovesToANodeWithoutRoomAndARepairGoesElsewhere) {
   }
 }
 
+TEST(WeightsTest, TheRoomForAMoveCountsAllFilesAndTheMovesUnderWay) {
+  for (const uint64_t room : {0, 1, 2}) {
+    ModelCluster cluster(5, 4, 3);
+    ASSERT_TRUE(cluster.JoinAndSettle({"a", "a", "a"}, 200));
+    cluster.file_bytes = 1000;
+    cluster.free_bytes[cluster.Join("a")] = 1000 * room + 999;
+    cluster.Run(2);
+    EXPECT_EQ(cluster.metadata().move_counts().planned, room);
+  }
+}
+
+TEST(WeightsTest, AMoveForBalanceWaitsForThePurgeButARepairDoesNot) {
+  ModelCluster cluster(5, 4, 3);
+  ASSERT_TRUE(cluster.JoinAndSettle({"a", "a", "a"}, 200));
+  cluster.purges = true;
+  cluster.Join("a");
+  cluster.Run(50);
+  EXPECT_EQ(cluster.metadata().move_counts().planned, 0U);
+  cluster.SetState(1, v1::NODE_STATE_UP, v1::NODE_STATE_DRAINING);
+  cluster.Run(200);
+  EXPECT_EQ(cluster.metadata().move_counts().finished, 4U);
+}
+
 TEST(WeightsTest, AMoveIsGivenUpWhenItsTargetFillsUp) {
   ModelCluster cluster(5, 4, 3);
   ASSERT_TRUE(cluster.JoinAndSettle({"a", "a", "a"}, 200));

@@ -1,4 +1,5 @@
 // Protects the reasons for which a default cluster splits, and the loads for which it must not.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "coordinator/placement/split_planner.h"
@@ -51,6 +52,11 @@ class SplitReasonsTest : public testing::Test {
       if (Decide().orders[1].seal_size() > 0) return true;
     }
     return false;
+  }
+  std::string ObstacleOfLoad() {
+    const PartitionLeaders leaders = {{1, {1, &Leader()}}};
+    const SplitOptions options;
+    return SplitReasons(options, metadata_, seen_, leaders).OfLoad(1).value().obstacle;
   }
   // Returns the reason that the map has after a split within two minutes.
   v1::SplitReason RecordedReason() {
@@ -157,6 +163,47 @@ TEST_F(SplitReasonsTest, CompactionsThatLagAreAReasonOnlyWithASpareThread) {
   EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_DISK);
 }
 
+TEST_F(SplitReasonsTest, ASaturatedDeviceIsNoReason) {
+  Form();
+  Leader().mutable_strain()->set_compactions_lag(true);
+  Leader().mutable_strain()->set_disk_bound(true);
+  Processor(1).set_compactors(2);
+  EXPECT_FALSE(SplitsWithin(60));
+  EXPECT_THAT(ObstacleOfLoad(), testing::HasSubstr("is their limit"));
+  Leader().mutable_strain()->set_waiting_reads(20);
+  for (const uint64_t node : {2, 3}) Processor(node).set_disk_wait(0.8F);
+  EXPECT_FALSE(SplitsWithin(60));
+  EXPECT_THAT(planner_.hindered().Warnings(), testing::IsEmpty());
+  Processor(3).set_disk_wait(0.1F);
+  EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_DISK);
+}
+
+TEST_F(SplitReasonsTest, AnApplierThatOtherProcessesStarveIsNoReason) {
+  Form();
+  Leader().mutable_strain()->set_applier_share(1);
+  Processor(1).add_appliers(0.3F);
+  EXPECT_FALSE(SplitsWithin(60));
+  Processor(1).set_appliers(0, 0.8F);
+  EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_PROCESSOR);
+}
+
+TEST_F(SplitReasonsTest, ALargePartitionThatCannotSplitHasAWarningWithTheCause) {
+  Form();
+  Leader().set_bytes(uint64_t{9} << 30);
+  Leader().set_divisible_by_bytes(false);
+  EXPECT_FALSE(SplitsWithin(20));
+  EXPECT_THAT(planner_.hindered().Warnings(),
+              testing::ElementsAre(testing::ContainsRegex("Partition 1 .*one partition key")));
+  Leader().set_divisible_by_bytes(true);
+  seen_[1].free_bytes = 1000;
+  EXPECT_FALSE(SplitsWithin(20));
+  EXPECT_THAT(planner_.hindered().Warnings(),
+              testing::ElementsAre(testing::HasSubstr("more free bytes")));
+  seen_[1].free_bytes = uint64_t{20} << 30;
+  EXPECT_TRUE(SplitsWithin(1));
+  EXPECT_THAT(planner_.hindered().Warnings(), testing::IsEmpty());
+}
+
 TEST_F(SplitReasonsTest, AClusterWhosePartitionsWereGivenKeepsThem) {
   Form(/*is_default=*/false);
   Join("d");
@@ -164,6 +211,7 @@ TEST_F(SplitReasonsTest, AClusterWhosePartitionsWereGivenKeepsThem) {
   Leader().mutable_strain()->set_applier_share(1);
   Leader().mutable_strain()->set_waiting_reads(100);
   EXPECT_FALSE(SplitsWithin(600));
+  EXPECT_THAT(ObstacleOfLoad(), testing::HasSubstr("--partitions"));
 }
 
 }  // namespace

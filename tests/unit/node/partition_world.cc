@@ -53,6 +53,7 @@ void PartitionWorld::Start(uint64_t number) {
   if (node.encryption != nullptr)
     files = node.encryption->Start(*node.disk, DataDirectory::OfNode("/data"));
   CHECK_OK(files);
+  node.files = *files;
   node.threads = std::make_unique<simulation::SimulatedThreads>(
       simulation_, std::chrono::microseconds(50), "node");
   node.network =
@@ -191,7 +192,7 @@ uint64_t PartitionWorld::WaitForLeader() {
 void PartitionWorld::Send(uint64_t number, data::v1::Request request,
                           std::function<void(data::v1::Response)> done) {
   PartitionNode& node = nodes_.at(number);
-  request.mutable_route()->set_partition(kGroup);
+  if (request.route().partition() == 0) request.mutable_route()->set_partition(kGroup);
   if (request.table_case() == data::v1::Request::TABLE_NOT_SET) request.set_table_id(kTable);
   std::vector<PendingRequest> requests;
   requests.push_back({std::move(request), node.clock->Now(), std::move(done)});
@@ -215,8 +216,9 @@ void PartitionWorld::Maintain(uint64_t node) {
   });
 }
 
-std::string PartitionWorld::Dump(uint64_t number) {
+std::string PartitionWorld::Dump(uint64_t number, replication::GroupId group) {
   data::v1::Request request;
+  request.mutable_route()->set_partition(group);
   request.mutable_scan()->set_consistency(data::v1::CONSISTENCY_EVENTUAL);
   std::string dump;
   while (true) {

@@ -29,6 +29,7 @@ struct PartitionNode {
   std::unique_ptr<simulation::SimulatedEncryption> encryption;  // null: it never encrypts
   std::unique_ptr<Executor> compactions;
   // The process.
+  FileSystem* files = nullptr;  // `disk`, unless the node encrypts
   std::unique_ptr<simulation::SimulatedThreads> threads;
   std::unique_ptr<Network> network;
   std::unique_ptr<Registry> registry;
@@ -64,6 +65,7 @@ class PartitionWorld {
   }
 
   // Hands a request to a node as its data service does. `done` is called when it is answered.
+  // It goes to kGroup unless it names a partition.
   void Send(uint64_t node, data::v1::Request request, std::function<void(data::v1::Response)> done);
   // Runs until the answer; ERROR_DEADLINE after 10 s.
   data::v1::Response Call(uint64_t node, data::v1::Request request);
@@ -73,7 +75,7 @@ class PartitionWorld {
   }
   void RunFor(Duration span) { simulation_.RunFor(span); }
   // Every item's bytes, with versions, in order of keys.
-  std::string Dump(uint64_t node);
+  std::string Dump(uint64_t node, replication::GroupId group = kGroup);
 
   simulation::Simulation& simulation() { return simulation_; }
   simulation::SimulatedNetwork& network() { return network_; }

@@ -62,6 +62,17 @@ TEST_F(ThroughputTest, TheFirstPartOfATransactionDoesNotThrottleItsOthers) {
   EXPECT_TRUE(limits_.CheckWrite(table).has_value());
 }
 
+TEST_F(ThroughputTest, TheFirstPartOfAReadAdmitsItsOthersForAMoment) {
+  Share(1, 10, 0, /*provisioned=*/false);
+  for (int partition = 0; partition < 4; ++partition) {
+    ASSERT_FALSE(limits_.CheckRead(1, nullptr, "first").has_value());
+    limits_.ChargeRead(1, 100'000, 2);
+  }
+  EXPECT_TRUE(limits_.CheckRead(1, nullptr, "second").has_value());
+  simulation_.RunFor(std::chrono::seconds(3));
+  EXPECT_TRUE(limits_.CheckRead(1, nullptr, "first").has_value());
+}
+
 TEST_F(ThroughputTest, AGlobalIndexWithoutCapacityThrottlesItsTable) {
   model::TableSchema table;
   table.id = 1;
