@@ -31,6 +31,7 @@ struct VolumeSettings {
   std::string table;
   int64_t items = 1;
   int64_t first = 0;
+  int64_t count = 0;
   double rate = 0;
 };
 
@@ -57,7 +58,7 @@ class VolumeClient {
  public:
   explicit VolumeClient(const VolumeSettings& settings)
       : settings_(settings),
-        is_batched_(settings.work == "load" || settings.work == "verify"),
+        is_batched_(settings.work != "put" && settings.work != "get"),
         open_max_(settings.rate > 0 ? kOpenRequestsMax : connections()) {
     sem_init(&slots_, 0, open_max_);
   }
@@ -67,7 +68,8 @@ class VolumeClient {
     const auto pool = HttpPool::Create(settings_.endpoint, connections());
     CHECK_OK(pool.status());
     const double began = MonotonicSeconds();
-    const int64_t end = is_batched_ ? settings_.first + settings_.items : INT64_MAX;
+    const int64_t count = settings_.count > 0 ? settings_.count : settings_.items;
+    const int64_t end = is_batched_ ? settings_.first + count : INT64_MAX;
     const int64_t step = is_batched_ ? kBatchItems : 1;
     for (int64_t next = settings_.first; next < end && is_stopped == 0; next += step) {
       AwaitSlot();
@@ -105,6 +107,12 @@ class VolumeClient {
                            KeyOf(number), number % settings_.items, ValueOfWrite(number));
   }
 
+  std::string PartOfBatch(int64_t number) const {
+    if (settings_.work == "load") return absl::StrCat(R"("PutRequest":{)", ItemOf(number), "}");
+    if (settings_.work == "verify") return KeyOf(number);
+    return absl::StrCat(R"("DeleteRequest":{"Key":{)", KeyOf(number), "}}");
+  }
+
   std::string RequestOf(int64_t first, int64_t limit) const {
     const std::string& table = settings_.table;
     if (settings_.work == "put")
@@ -114,13 +122,10 @@ class VolumeClient {
       return DynamoDbRequest(
           "GetItem", absl::StrFormat(R"({"TableName":"%s","ConsistentRead":true,"Key":{%s}})",
                                      table, KeyOf(first)));
-    const bool loads = settings_.work == "load";
     std::string list;
     for (int64_t number = first; number < limit; ++number)
-      absl::StrAppend(&list, number == first ? "{" : ",{",
-                      loads ? absl::StrCat("\"PutRequest\":{", ItemOf(number), "}") : KeyOf(number),
-                      "}");
-    if (loads)
+      absl::StrAppend(&list, number == first ? "{" : ",{", PartOfBatch(number), "}");
+    if (settings_.work != "verify")
       return DynamoDbRequest("BatchWriteItem",
                              absl::StrFormat(R"({"RequestItems":{"%s":[%s]}})", table, list));
     return DynamoDbRequest(
@@ -131,7 +136,7 @@ class VolumeClient {
 
   bool IsRight(absl::string_view body, int64_t first, int64_t limit) const {
     if (settings_.work == "get") return absl::StrContains(body, KeyOf(first));
-    if (settings_.work != "verify") return !absl::StrContains(body, "PutRequest");
+    if (settings_.work != "verify") return !absl::StrContains(body, "Request\"");
     for (int64_t number = first; number < limit; ++number) {
       if (!absl::StrContains(body, ValueOfWrite(number))) return false;
     }
@@ -148,15 +153,17 @@ class VolumeClient {
 int RunVolumeClient(int argc, char** argv) {
   VolumeSettings settings;
   OptionSet options("volume-client", "The DynamoDB client of tests/bench/volume.");
-  options.AddChoice({.name = "work",
-                     .help = "load and verify visit each item once; put and get run until SIGTERM"},
-                    {"load", "verify", "put", "get"}, &settings.work);
+  options.AddChoice(
+      {.name = "work", .help = "put and get run until SIGTERM; the others visit each item once"},
+      {"load", "verify", "delete", "put", "get"}, &settings.work);
   options.Add({.name = "endpoint", .help = "The host:port of the DynamoDB API"},
               &settings.endpoint);
   options.Add({.name = "table", .help = "A table with the string key `id`"}, &settings.table);
   options.Add({.name = "items", .help = "The number of items"}, 1, INT64_MAX / 4, &settings.items);
   options.Add({.name = "first", .help = "The number of the first write"}, 0, INT64_MAX / 4,
               &settings.first);
+  options.Add({.name = "count", .help = "The items to visit; 0 is all"}, 0, INT64_MAX / 4,
+              &settings.count);
   options.Add({.name = "rate", .help = "Items a second; 0 is full speed"}, 0, 1e8, &settings.rate);
   ParseOrExit(options, argc, argv);
   std::signal(SIGTERM, [](int) { is_stopped = 1; });

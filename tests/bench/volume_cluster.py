@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import subprocess
 import tempfile
 import time
@@ -14,23 +15,25 @@ from cluster import BIN, Cluster, await_true, free_port, is_even
 from dynamodb_servers import CREATE, call, memory_mib
 
 ITEM_BYTES = 1000
+BATCH_ITEMS = 25
 EVENT_SECONDS_MAX = 7200
 # When each request was due, by the monotonic clock, and its latency; both in seconds.
 Samples = list[tuple[float, float]]
 
 
 class VolumeCluster(Cluster):
-    """Three nodes with a memory budget, whose syncs can be delayed, and a coordinator."""
+    """Nodes with a memory budget, whose disks can be slowed, and a coordinator."""
 
-    def __init__(self, memory: str, partitions: int = 0, open_files: int = 0) -> None:
+    def __init__(self, memory: str, partitions: int = 0, open_files: int = 0, nodes: int = 3) -> None:
         self.endpoint = f"127.0.0.1:{free_port()}"
         self.node_options = ["--memory", memory] if memory else []
-        super().__init__(partitions=partitions, node_options=self.node_options)
+        super().__init__(nodes=nodes, replicas=nodes, partitions=partitions, node_options=self.node_options)
         self.commands["coordinator-0"] += ["--dynamodb-listen", self.endpoint,
                                            "--backup-location", f"{self.directory}/backups"]
         self.open_files = open_files
         self.cgroups: dict[str, Path] = {}
         self.ended_peak_mib = 0.0
+        self.growth_began = 0.0
 
     def confine(self, name: str, limit_bytes: int) -> None:
         """Limits a node's memory and page cache from its next start on. Needs root."""
@@ -45,7 +48,7 @@ class VolumeCluster(Cluster):
         if not name.startswith("node"):
             return []
         faults = Path(self.directory, f"{name}.disk-faults")
-        faults.write_bytes(bytes(4))
+        faults.write_bytes(bytes(5))
         words = ["env", f"LD_PRELOAD={BIN}/libdisk_faults.so", f"RING_DISK_FAULTS={faults}"]
         if name in self.cgroups:
             words[:0] = ["sh", "-c", 'echo $$ >"$0" && exec "$@"', f"{self.cgroups[name]}/cgroup.procs"]
@@ -54,6 +57,26 @@ class VolumeCluster(Cluster):
     def delay_syncs(self, name: str, milliseconds: int) -> None:
         with open(f"{self.directory}/{name}.disk-faults", "r+b") as file:
             file.write(bytes([0, 0, 0, milliseconds // 10]))
+
+    def limit_disk(self, name: str, megabytes_per_second: int) -> None:
+        with open(f"{self.directory}/{name}.disk-faults", "r+b") as file:
+            file.write(bytes([0, 0, 0, 0, megabytes_per_second]))
+
+    def table_file_bytes(self, name: str) -> int:
+        """Counts a file once, also if several replicas have links to it."""
+        sizes = {}
+        for folder, _, files in os.walk(f"{self.directory}/{name}"):
+            for file in (each for each in files if each.endswith(".ldb")):
+                with contextlib.suppress(FileNotFoundError):
+                    status = os.stat(f"{folder}/{file}")
+                    sizes[status.st_ino] = status.st_size
+        return sum(sizes.values())
+
+    def snapshot_bytes(self, name: str) -> float:
+        return float(self.metric(name, 'ringleader_snapshot_bytes_total{direction="received"}'))
+
+    def table_written_bytes(self, name: str) -> float:
+        return float(self.metric(name, "ringleader_storage_table_written_bytes_total"))
 
     def call(self, operation: str, **request: Any) -> Any:
         return json.loads(call(f"http://{self.endpoint}/", operation, json.dumps(request)))
@@ -67,7 +90,7 @@ class VolumeCluster(Cluster):
         totals = [-1.0]
 
         def has_settled() -> bool:
-            totals.append(self.metric(name, "ringleader_storage_table_written_bytes_total"))
+            totals.append(self.table_written_bytes(name))
             return totals[-1] == totals[-2]
 
         await_true(EVENT_SECONDS_MAX, has_settled, lambda: "compactions go on", every=0.5)
@@ -97,6 +120,8 @@ class VolumeCluster(Cluster):
         # The cluster may split for the new node first, so the number of replicas is not known yet.
         def is_done() -> bool:
             partitions = len(self.partitions())
+            if partitions == 1:
+                self.growth_began = time.monotonic()
             return partitions > 1 and self.is_settled() and is_even(self.replicas_by_node(), 4, 3 * partitions)
 
         await_true(EVENT_SECONDS_MAX, is_done, lambda: f"replicas by node: {self.replicas_by_node()}", every=2)
@@ -107,6 +132,23 @@ class VolumeCluster(Cluster):
         await_true(EVENT_SECONDS_MAX, lambda: all(row["partition"] != parent for row in self.partitions()),
                    lambda: "the partition has not split")
         self.await_health(EVENT_SECONDS_MAX)
+
+    def miss_split(self) -> float:
+        """Keeps a follower down for 10 s across a split. Returns its snapshots' bytes against the partition's."""
+        row = max(self.status()["partitions"], key=lambda each: int(each.get("bytes", 0)))
+        listed = next(each for each in self.partitions() if each["partition"] == row["partition"])
+        followers = set(listed["nodes"].replace(",", " ").split()) - {listed["leader"]}
+        name = next(each for each in self.node_addresses if str(self.node_id(each)) in followers)
+        self.ended_peak_mib = self.peak_mib()
+        # A split begins only while all replicas seem healthy, which a paused one does for a moment.
+        self.pause(name)
+        self.ringctl("partition", "split", row["partition"])
+        self.kill(name)
+        time.sleep(10)
+        self.start(name)
+        self.await_health(EVENT_SECONDS_MAX)
+        await_true(EVENT_SECONDS_MAX, self.is_settled, self.partitions)
+        return self.snapshot_bytes(name) / int(row["bytes"])
 
 
 class Table:
@@ -128,24 +170,32 @@ class Table:
         subprocess.run(self.command("load", self.writes), stdout=subprocess.DEVNULL, check=True)
         self.writes += self.items
 
+    def delete(self, count: int, rate: float) -> None:
+        subprocess.run([*self.command("delete", 0, rate), f"--count={count}"], stdout=subprocess.DEVNULL, check=True)
+
+    def enable_stream(self) -> None:
+        self.cluster.call("UpdateTable", TableName=self.name,
+                          StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
+        await_true(60, lambda: self.describe()["TableStatus"] == "ACTIVE", lambda: "the table is not active")
+
     def verify(self) -> None:
         subprocess.run(self.command("verify", self.writes - self.items), stdout=subprocess.DEVNULL, check=True)
 
     @contextlib.contextmanager
     def requests(self, work: str, rate: float) -> Iterator[Samples]:
-        """Puts or gets during the block, and fills the list at its end. A failed request is an error."""
+        """Puts, gets or loads batches during the block, and fills the list at its end. A failed request is an error."""
         samples: Samples = []
         # A get is for an item that has changed since its last get, so no cache answers it.
         first = self.writes + (self.items // 2 if work == "get" else 0)
         with tempfile.TemporaryFile() as output:
-            with subprocess.Popen(self.command(work, first, rate), stdout=output) as client:
+            with subprocess.Popen([*self.command(work, first, rate), f"--count={2**50}"], stdout=output) as client:
                 try:
                     yield samples
                 finally:
                     client.terminate()
             output.seek(0)
             samples += ((float(due), float(latency)) for due, latency in map(bytes.split, output))
-        self.writes += len(samples) if work == "put" else 0
+        self.writes += len(samples) * {"get": 0, "put": 1, "load": BATCH_ITEMS}[work]
         assert client.returncode == 0, f"a {work} of {self.name} failed"
 
     def peak_rate(self, seconds: float) -> float:
