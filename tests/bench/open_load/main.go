@@ -156,6 +156,14 @@ func openLinks(count int) {
 	runtime.GC()
 }
 
+// headerValue returns nil unless the line begins with the name, in any case.
+func headerValue(line []byte, name string) []byte {
+	if len(line) < len(name) || !bytes.EqualFold(line[:len(name)], []byte(name)) {
+		return nil
+	}
+	return bytes.TrimSpace(line[len(name):])
+}
+
 // exchange returns the body of a refusal, or nil after a success.
 func (l *link) exchange(request []byte) (refusal []byte, closes bool, err error) {
 	_, err = l.Write(request)
@@ -170,9 +178,9 @@ func (l *link) exchange(request []byte) (refusal []byte, closes bool, err error)
 	for line := []byte(nil); err == nil && len(line) != 2; {
 		line, err = l.input.ReadSlice('\n')
 		ok = ok || bytes.HasPrefix(line, []byte("HTTP/1.1 200"))
-		closes = closes || bytes.HasPrefix(line, []byte("Connection: close"))
-		if length, found := bytes.CutPrefix(line, []byte("Content-Length: ")); found {
-			left, _ = strconv.Atoi(string(bytes.TrimSpace(length)))
+		closes = closes || string(headerValue(line, "connection:")) == "close"
+		if length := headerValue(line, "content-length:"); length != nil {
+			left, _ = strconv.Atoi(string(length))
 		}
 	}
 	if err == nil && !ok {
