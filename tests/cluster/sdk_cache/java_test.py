@@ -2,7 +2,9 @@
 
 import unittest
 
+from applications import create_table, manual_agent, put
 from conformance import suite_for
+from one_process import OneProcess
 from toolchains import java, java_driver, run
 
 globals().update(suite_for("java"))
@@ -18,6 +20,17 @@ class BoardTest(unittest.TestCase):
 class AttemptTest(unittest.TestCase):
     def test_a_timed_out_attempt_does_not_lend_its_ticket_to_the_retry(self):
         self.assertEqual(run(*java(java_driver()), "ringleader.AttemptCheck").split(), ["false", "true"])
+
+
+class MissTest(unittest.TestCase):
+    def test_a_miss_skips_the_sdk_and_has_its_response(self) -> None:
+        with OneProcess() as server, manual_agent(server.printed["gRPC"]) as agent:
+            table = create_table(server.client())
+            put(server.client(), table, 1, padding=300_000)
+            *responses, is_resumed, is_reply_reused, timeouts_ms = run(
+                *java(java_driver()), "ringleader.MissCheck", server.printed["DynamoDB"], agent, table).splitlines()
+        self.assertEqual(responses, ["true 200 ringleader-cache"] * 3)
+        self.assertEqual((is_resumed, is_reply_reused, timeouts_ms), ("true", "true false", "60 1"))
 
 
 class NetworksTest(unittest.TestCase):

@@ -5,7 +5,7 @@ final class AttemptCheck {
   private AttemptCheck() {}
 
   public static void main(String[] arguments) {
-    Front.Call call = new Front.Call("", "first_read");
+    Front.Call call = new Front.Call("", "first_read", null);
     int timedOut = call.beginAttempt();
     int retry = call.beginAttempt();
     for (int attempt : new int[] {timedOut, retry}) {

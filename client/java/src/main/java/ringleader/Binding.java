@@ -31,17 +31,22 @@ final class Binding {
     fastestNs = Math.min(fastestNs, tookNs);
   }
 
-  /** Returns how long a read waits for the agent. It grows with the distance to the cluster. */
-  synchronized long patienceNs() {
-    return responses < TIMED_RESPONSES_MIN ? PATIENCE_MIN_NS : Math.max(PATIENCE_MIN_NS, 3 * fastestNs);
+  /** Returns how long a read waits for the agent. It grows with the distance, but leaves most of a timeout. */
+  synchronized long patienceNs(long timeoutNs) {
+    long usualNs = responses < TIMED_RESPONSES_MIN ? PATIENCE_MIN_NS : Math.max(PATIENCE_MIN_NS, 3 * fastestNs);
+    return Math.min(usualNs, timeoutNs / 3);
   }
 
   CompletableFuture<Reply> ask(Keys signer, String operation, byte[] body) {
+    return link.ask(requestOf(signer, operation, body));
+  }
+
+  byte[] requestOf(Keys signer, String operation, byte[] body) {
     // An open cluster has no use for the secret.
     Keys sent = label.contains("/secured/") ? signer : new Keys("", "", "");
     byte[] lines = String.join("\n", operation, label, sent.id(), sent.secret(), sent.token(), "").getBytes(UTF_8);
     byte[] request = Arrays.copyOf(lines, lines.length + body.length);
     System.arraycopy(body, 0, request, lines.length, body.length);
-    return link.ask(request);
+    return request;
   }
 }

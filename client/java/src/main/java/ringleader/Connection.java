@@ -14,7 +14,8 @@ import java.util.function.LongSupplier;
 /** One socket to the agent. One request uses it at a time, and none may use it after an exception. */
 final class Connection {
   static final long REPLY_TIMEOUT_NS = 1_000_000_000;
-  /** A waiting thread notices the release of its link after this time. */
+  static final LongSupplier UNLIMITED = () -> Long.MAX_VALUE;
+  /** A waiting thread notices an interrupt or the release of its link after this time. */
   private static final int POLL_MS = 10;
   private static final int HEAD_BYTES = 32;
   private static final int PART_BYTES = 64 << 10;
@@ -45,7 +46,12 @@ final class Connection {
   private Board board;
   private int pid;
   private int lastId;
+  // These describe the open request.
   private long deadlineNs;
+  private long askedNs;
+  private ByteBuffer unsent;
+  private ByteBuffer head;
+  private ByteBuffer rest;
 
   private Connection() {}
 
@@ -103,7 +109,7 @@ final class Connection {
       message.setLong(40, 20);
       message.setPointer(vector, message.share(greeting));
       message.setLong(vector + 8, 12);
-      int count = transfer(POLLIN, () -> Libc.recvmsg(socket, message, MSG_CMSG_CLOEXEC), isCanceled);
+      int count = transfer(POLLIN, () -> Libc.recvmsg(socket, message, MSG_CMSG_CLOEXEC), UNLIMITED, isCanceled);
       if (message.getInt(control + 8) != SOL_SOCKET || message.getInt(control + 12) != SCM_RIGHTS) {
         throw new NoAgentException();
       }
@@ -121,43 +127,80 @@ final class Connection {
   }
 
   Reply ask(byte[] request, BooleanSupplier isCanceled) throws IOException {
-    long askedNs = Libc.clockNs(Libc.CLOCK_BOOTTIME);
+    begin(request);
+    return proceed(UNLIMITED, isCanceled);
+  }
+
+  /** Opens a request, which only proceed sends. */
+  void begin(byte[] request) {
+    askedNs = Libc.clockNs(Libc.CLOCK_BOOTTIME);
     deadlineNs = System.nanoTime() + REPLY_TIMEOUT_NS;
-    byte[] frame = buffer(8 + request.length).putInt(++lastId).putInt(request.length).put(request).array();
-    for (int sent = 0; sent < frame.length;) {
-      byte[] part = Arrays.copyOfRange(frame, sent, Math.min(frame.length, sent + PART_BYTES));
-      sent += transfer(POLLOUT, () -> Libc.send(socket, part, part.length, MSG_NOSIGNAL), isCanceled);
+    unsent = buffer(8 + request.length).putInt(++lastId).putInt(request.length).put(request).flip();
+    head = buffer(HEAD_BYTES);
+    rest = null;
+  }
+
+  /**
+   * Returns the reply to the open request. It returns null if it would have to wait while `patienceNs` returns no
+   * positive time. Any thread may then call it again.
+   */
+  Reply proceed(LongSupplier patienceNs, BooleanSupplier isCanceled) throws IOException {
+    while (unsent.hasRemaining()) {
+      int sent = unsent.position();
+      byte[] part = Arrays.copyOfRange(unsent.array(), sent, Math.min(unsent.limit(), sent + PART_BYTES));
+      int count = transfer(POLLOUT, () -> Libc.send(socket, part, part.length, MSG_NOSIGNAL), patienceNs, isCanceled);
+      if (count == 0) {
+        return null;
+      }
+      unsent.position(sent + count);
     }
-    ByteBuffer head = receive(HEAD_BYTES, isCanceled);
+    if (!receive(head, patienceNs, isCanceled)) {
+      return null;
+    }
     long note = Integer.toUnsignedLong(head.getInt(8));
     long body = note + Integer.toUnsignedLong(head.getInt(16));
     long end = body + Integer.toUnsignedLong(head.getInt(12));
     if (head.getInt(0) != lastId || end > REPLY_BYTES_MAX) {
       throw new IOException("the agent's reply belongs to another request");
     }
-    byte[] rest = receive((int) end, isCanceled).array();
-    String[] reason = new String(rest, (int) note, (int) (body - note), UTF_8).split("\n", 2);
+    rest = rest != null ? rest : buffer((int) end);
+    return receive(rest, patienceNs, isCanceled) ? takeReply((int) note, (int) body) : null;
+  }
+
+  /** Drops the buffers, so that an idle connection does not keep a large message. */
+  private Reply takeReply(int note, int body) {
+    byte[] bytes = rest.array();
+    unsent = null;
+    rest = null;
+    String[] reason = new String(bytes, note, body - note, UTF_8).split("\n", 2);
     long scopeMs = Integer.toUnsignedLong(head.getInt(20));
-    return new Reply(head.getInt(4), reason[0], reason.length > 1 ? reason[1] : "", Arrays.copyOf(rest, (int) note),
-        Arrays.copyOfRange(rest, (int) body, (int) end), board, head.getLong(24),
+    return new Reply(head.getInt(4), reason[0], reason.length > 1 ? reason[1] : "", Arrays.copyOf(bytes, note),
+        Arrays.copyOfRange(bytes, body, bytes.length), board, head.getLong(24),
         scopeMs == 0 ? 0 : askedNs + scopeMs * 1_000_000);
   }
 
-  private ByteBuffer receive(int size, BooleanSupplier isCanceled) throws IOException {
-    ByteBuffer received = buffer(size);
-    byte[] part = new byte[Math.min(size, PART_BYTES)];
+  /** Fills the buffer. Returns false if the patience ends first. */
+  private boolean receive(ByteBuffer received, LongSupplier patienceNs, BooleanSupplier isCanceled)
+      throws IOException {
+    byte[] part = new byte[Math.min(received.remaining(), PART_BYTES)];
     while (received.hasRemaining()) {
       int wanted = Math.min(part.length, received.remaining());
-      received.put(part, 0, transfer(POLLIN, () -> Libc.recv(socket, part, wanted, 0), isCanceled));
+      int count = transfer(POLLIN, () -> Libc.recv(socket, part, wanted, 0), patienceNs, isCanceled);
+      if (count == 0) {
+        return false;
+      }
+      received.put(part, 0, count);
     }
-    return received;
+    return true;
   }
 
-  /** Repeats a call that does not block until it has moved some bytes, and returns their number. */
-  private int transfer(int events, LongSupplier call, BooleanSupplier isCanceled) throws IOException {
+  /** Repeats a call that does not block until it has moved some bytes. Returns their number, or 0 without patience. */
+  private int transfer(int events, LongSupplier call, LongSupplier patienceNs, BooleanSupplier isCanceled)
+      throws IOException {
     while (true) {
       // The clock is read first, so that a pause of this process does not count against the agent.
       boolean isLate = System.nanoTime() - deadlineNs > 0;
+      long leftNs = patienceNs.getAsLong();
       long count = call.getAsLong();
       if (count > 0) {
         return (int) count;
@@ -168,7 +211,10 @@ final class Connection {
       if (isLate || isCanceled.getAsBoolean()) {
         throw new IOException("the agent does not answer; check whether it is stopped");
       }
-      Libc.poll(new int[] {socket, events}, 1, POLL_MS);
+      if (leftNs <= 0) {
+        return 0;
+      }
+      Libc.poll(new int[] {socket, events}, 1, (int) Math.min(POLL_MS, 1 + leftNs / 1_000_000));
     }
   }
 }

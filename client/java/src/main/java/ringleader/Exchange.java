@@ -55,9 +55,14 @@ final class Exchange {
     return obstacle == null;
   }
 
+  /** Returns the key under which the body of a response is kept. */
+  static String keyOf(String operation, byte[] requestBody) {
+    return operation + new String(requestBody, StandardCharsets.ISO_8859_1);
+  }
+
   /** Returns the kept body of the response, or null. */
   byte[] find(byte[] body) {
-    key = operation + new String(body, StandardCharsets.ISO_8859_1);
+    key = keyOf(operation, body);
     Results.Lookup kept = cache.store.results.find(key, routes, new Routes.Caller(route, signer));
     if (kept.reason() != null) {
       reason = call == null || kept.reason().equals("invalidated") ? kept.reason() : call.reason;
@@ -67,14 +72,16 @@ final class Exchange {
     return ((byte[]) kept.value()).clone();
   }
 
-  /** Returns the future of Link.ask. */
+  /** Returns the future of Link.ask. The first attempt takes the reply that the front has already got. */
   CompletableFuture<Reply> ask(byte[] body) {
-    return bound.ask(signer, operation, body);
+    Front.Asked earlier = attempt == 1 ? call.asked : null;
+    return earlier != null && earlier.isFor(bound, signer, body) ? CompletableFuture.completedFuture(earlier.reply())
+        : bound.ask(signer, operation, body);
   }
 
-  /** Returns how long to wait for the agent. Most of a timeout is left to the endpoint. */
+  /** Returns how long to wait for the agent. */
   long patienceNs() {
-    return Math.min(bound.patienceNs(), timeoutNs / 3);
+    return bound.patienceNs(timeoutNs);
   }
 
   /** Returns the agent's body of the response, or null if the endpoint must answer. */
@@ -129,7 +136,7 @@ final class Exchange {
         reply.kind() == Reply.ANSWER);
   }
 
-  static SdkHttpResponse headersFor(byte[] body) {
+  static SdkHttpFullResponse headersFor(byte[] body) {
     return SdkHttpFullResponse.builder().statusCode(200).statusText("OK")
         .putHeader("Content-Type", "application/x-amz-json-1.0").putHeader("x-amzn-RequestId", "ringleader-cache")
         .putHeader("Content-Length", Integer.toString(body.length)).build();

@@ -4,6 +4,7 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import software.amazon.awssdk.awscore.AwsRequest;
 import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
@@ -11,19 +12,33 @@ import software.amazon.awssdk.core.SdkClient;
 import software.amazon.awssdk.core.interceptor.ExecutionAttribute;
 import software.amazon.awssdk.utils.CompletableFutureUtils;
 
-/** The client that the application calls. Without interceptors, it serves hits before the SDK does any work. */
+/**
+ * The client that the application calls. Without interceptors, it serves hits before the SDK does any work,
+ * and a synchronous one also takes its misses straight to the agent.
+ */
 final class Front implements InvocationHandler {
   static final ExecutionAttribute<Call> CALL = new ExecutionAttribute<>("RingleaderCall" + Front.class.hashCode());
+
+  /** A request that the front has sent to the agent itself. */
+  record Asked(Binding bound, Keys signer, byte[] body, Reply reply) {
+    /** The SDK may have got other credentials than the front, and those must not get this reply's grant. */
+    boolean isFor(Binding otherBound, Keys otherSigner, byte[] otherBody) {
+      return bound == otherBound && signer.equals(otherSigner) && Arrays.equals(body, otherBody);
+    }
+  }
 
   /** A read on its way through the SDK. The front keeps its result, so the HTTP client does not. */
   static final class Call {
     final String origin;
     final String reason;
+    /** It is null unless the front has asked the agent. */
+    final Asked asked;
     private volatile Reply reply;
     private int attempts;
 
-    Call(String origin, String reason) {
+    Call(String origin, String reason, Asked asked) {
       this.origin = origin;
+      this.asked = asked;
       this.reason = reason;
     }
 
@@ -105,27 +120,59 @@ final class Front implements InvocationHandler {
       return send(method, request);
     }
     Routes routes = cache.store.routes();
-    String reason = "first_read";
-    if (routes.hasGrants()) {
-      Keys keys = twin.currentKeys(overrides);
-      if (keys == null) {
-        return send(method, request);
-      }
-      Results.Lookup kept = cache.store.results.find(key, routes, new Routes.Caller(twin.origin(), keys));
-      reason = kept.reason();
-      if (reason == null) {
-        return hit(((Values.Kept) kept.value()).response());
-      }
+    if (!routes.hasGrants()) {
+      return sendMiss(method, request, key, new Call(twin.origin(), "first_read", null), 0);
     }
-    Call call = new Call(twin.origin(), reason);
-    Object sent = send(method, request.toBuilder().overrideConfiguration(
-        (overrides == null ? AwsRequestOverrideConfiguration.builder() : overrides.toBuilder())
-            .putExecutionAttribute(CALL, call).build()).build());
+    Keys keys = twin.currentKeys(overrides);
+    if (keys == null) {
+      return send(method, request);
+    }
+    Routes.Caller caller = new Routes.Caller(twin.origin(), keys);
+    Results.Lookup kept = cache.store.results.find(key, routes, caller);
+    if (kept.reason() == null) {
+      return hit(((Values.Kept) kept.value()).response());
+    }
+    long begunNs = System.nanoTime();
+    Codec codec = twin.codecs().get(method.getName());
+    Asked asked = codec == null ? null : askAgent(codec, request, routes, caller);
+    Object response = asked != null && asked.reply.kind() == Reply.ANSWER ? codec.parse(asked.reply.body()) : null;
+    if (response == null) {
+      return sendMiss(method, request, key, new Call(twin.origin(), kept.reason(), asked), System.nanoTime() - begunNs);
+    }
+    routes.grant(caller, asked.reply, asked.bound);
+    return keep(key, kept.reason(), asked.reply, response);
+  }
+
+  /** Asks the agent that has given the caller its grant. Returns null if the read must pass through the SDK first. */
+  private Asked askAgent(Codec codec, AwsRequest request, Routes routes, Routes.Caller caller) {
+    Routes.Grant grant = routes.grantOf(caller);
+    boolean holds = grant != null && grant.obstacle(Libc.clockNs(Libc.CLOCK_BOOTTIME)) == null;
+    byte[] body = holds ? codec.serialize(request) : null;
+    // The HTTP client keeps the results that have needed the endpoint's verdict.
+    if (body == null || cache.store.results.has(grant, Exchange.keyOf(codec.operation(), body))) {
+      return null;
+    }
+    Binding bound = grant.bound;
+    Reply reply = bound.link.askAndWait(bound.requestOf(caller.keys(), codec.operation(), body),
+        bound.patienceNs(twin.timeouts().shortestNs(request)));
+    cache.countFailure(reply);
+    return new Asked(bound, caller.keys(), body, reply);
+  }
+
+  private Object sendMiss(Method method, AwsRequest request, String key, Call call, long spentNs) throws Throwable {
+    AwsRequestOverrideConfiguration.Builder overrides = request.overrideConfiguration()
+        .map(AwsRequestOverrideConfiguration::toBuilder).orElseGet(AwsRequestOverrideConfiguration::builder);
+    if (call.asked != null) {
+      overrides.apiCallTimeout(twin.timeouts().leftOf(request, spentNs));
+    }
+    Object sent = send(method,
+        request.toBuilder().overrideConfiguration(overrides.putExecutionAttribute(CALL, call).build()).build());
     if (sent instanceof CompletableFuture<?> future) {
       // Canceling the returned future cancels the SDK's.
-      return CompletableFutureUtils.forwardExceptionTo(future.thenApply(response -> keep(key, call, response)), future);
+      return CompletableFutureUtils.forwardExceptionTo(
+          future.thenApply(response -> keep(key, call.reason, call.reply(), response)), future);
     }
-    return keep(key, call, sent);
+    return keep(key, call.reason, call.reply(), sent);
   }
 
   /** Returns whether the overrides are only timeouts, credentials, and the names that paginators and mappers add. */
@@ -155,12 +202,14 @@ final class Front implements InvocationHandler {
         ? Pacing.paced(future, !method.getName().equals("getItem"), twin.completions()) : result;
   }
 
-  private Object keep(String key, Call call, Object response) {
-    Reply reply = call.reply();
-    if (reply != null) {
+  /** Counts the miss, and keeps its response if that has a ticket. Without a reply, the HTTP client has counted it. */
+  private Object keep(String key, String reason, Reply reply, Object response) {
+    if (reply != null && reply.ticket().length == 0) {
+      cache.counters.count(reply.reason().isEmpty() ? reason : reply.reason(), reply.advice(), true);
+    } else if (reply != null) {
       Values.Kept value = new Values.Kept(response);
       boolean fits = cache.store.results.keep(new Results.Result(key, value, value.size(), reply));
-      cache.counters.count(fits ? call.reason : "too_large", "", true);
+      cache.counters.count(fits ? reason : "too_large", "", true);
     }
     return response;
   }

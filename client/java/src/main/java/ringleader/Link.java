@@ -9,13 +9,17 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
 
 /** A pool of connections to one agent, which all caches of the process share. It backs off while the agent fails. */
 final class Link {
-  private static final int CONNECTIONS_MAX = 32;
+  // Each of these threads and callers uses one connection at a time.
+  private static final int THREADS_MAX = 32;
+  private static final int WAITING_CALLERS_MAX = 8;
   private static final int REQUEST_BYTES_MAX = 1 << 20;
   private static final long PAUSE_MIN_NS = 500_000_000;
   private static final long PAUSE_MAX_NS = 32 * PAUSE_MIN_NS;
@@ -25,8 +29,9 @@ final class Link {
 
   private final Launcher launcher;
   private final String key;
-  /** Only these threads wait in native calls, which would hold the carrier of a virtual thread. */
-  private final Executor threads = Threads.newPool("ringleader", CONNECTIONS_MAX);
+  /** These threads wait for callers that must not block in a native call, such as virtual threads. */
+  private final Executor threads = Threads.newPool("ringleader", THREADS_MAX);
+  private final Semaphore waitingCallers = new Semaphore(WAITING_CALLERS_MAX);
   /** The open requests whose reads have stopped waiting. */
   private final AtomicInteger overdue = new AtomicInteger();
   private final Deque<Connection> idle = new ArrayDeque<>();
@@ -122,12 +127,48 @@ final class Link {
       if (reply.kind() == Reply.FAILED) {
         isUnreported = false;
       } else if (!exchanged.isDone()) {
-        overdue.incrementAndGet();
-        exchanged.whenComplete((late, error) -> overdue.decrementAndGet());
+        markOverdue(exchanged);
       }
     });
     exchanged.thenAccept(awaited::complete);
     return awaited;
+  }
+
+  /** Does the same as ask and await. If possible, the caller uses the socket itself, which saves two wake-ups. */
+  Reply askAndWait(byte[] request, long patienceNs) {
+    Connection used = Threads.isVirtual() || request.length > REQUEST_BYTES_MAX ? null : borrow();
+    if (used == null) {
+      return await(ask(request), patienceNs);
+    }
+    Thread caller = Thread.currentThread();
+    long begunNs = System.nanoTime();
+    Reply reply;
+    try {
+      used.begin(request);
+      reply = finish(used, () -> caller.isInterrupted() ? 0 : patienceNs - (System.nanoTime() - begunNs));
+    } finally {
+      waitingCallers.release();
+    }
+    if (reply == null) {
+      CompletableFuture<Reply> late = CompletableFuture.supplyAsync(() -> finish(used, Connection.UNLIMITED), threads);
+      markOverdue(late);
+      return caller.isInterrupted() ? Reply.CANCELED : Reply.SLOW;
+    }
+    if (reply.kind() == Reply.FAILED) {
+      isUnreported = false;
+    }
+    return reply;
+  }
+
+  /** Returns an idle connection with a permit of waitingCallers, or null. */
+  private synchronized Connection borrow() {
+    boolean isUsable = !idle.isEmpty() && overdue.get() == 0 && !isUnreported && !isPaused();
+    return isUsable && waitingCallers.tryAcquire() ? idle.pollLast() : null;
+  }
+
+  private void markOverdue(CompletableFuture<Reply> exchanged) {
+    overdue.incrementAndGet();
+    exchanged.whenComplete((late, error) -> overdue.decrementAndGet());
   }
 
   /** Blocks until a future of ask has its reply, the patience ends, or the thread is interrupted. */
@@ -157,7 +198,21 @@ final class Link {
     }
     try {
       used = used != null ? used : Connection.open(launcher.name, Connection.REPLY_TIMEOUT_NS, () -> isReleased);
-      Reply reply = used.ask(request, () -> isReleased);
+    } catch (IOException error) {
+      disconnect();
+      return backOff(error.getMessage());
+    }
+    used.begin(request);
+    return finish(used, Connection.UNLIMITED);
+  }
+
+  /** Ends the open request of the connection. Returns null, and leaves it open, if the patience ends first. */
+  private Reply finish(Connection used, LongSupplier patienceNs) {
+    try {
+      Reply reply = used.proceed(patienceNs, () -> isReleased);
+      if (reply == null) {
+        return null;
+      }
       synchronized (this) {
         add(used);
         if (reply.kind() == Reply.FAILED) {
@@ -168,9 +223,7 @@ final class Link {
       return reply;
     } catch (IOException error) {
       // The connection is closed, so no other request receives its reply.
-      if (used != null) {
-        used.close();
-      }
+      used.close();
       disconnect();
       return backOff(error.getMessage());
     }

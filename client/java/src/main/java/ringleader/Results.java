@@ -64,6 +64,11 @@ final class Results {
     return new Lookup(reason == null ? kept.value : null, reason);
   }
 
+  /** Returns whether a result is kept under the key, even one whose ticket has ended. */
+  boolean has(Routes.Grant grant, String key) {
+    return byKey.containsKey(new Key(grant.scope, key));
+  }
+
   /** Returns false if the result is too large. */
   synchronized boolean keep(Result fresh) {
     if (fresh.size > bytesMax / 4 || isClosed) {

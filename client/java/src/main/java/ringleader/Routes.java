@@ -15,14 +15,14 @@ final class Routes {
     private static final long CHECK_PERIOD_NS = 100_000_000;
 
     final long scope;
+    final Binding bound;
     private final long untilNs;
-    private final Confirmation confirmation;
     private volatile long checkAtNs; // A hit takes no lock and reads no second clock before this time.
 
-    Grant(Reply reply, Confirmation confirmation) {
+    Grant(Reply reply, Binding bound) {
       scope = reply.scope();
       untilNs = reply.scopeEndNs();
-      this.confirmation = confirmation;
+      this.bound = bound;
     }
 
     /** Returns why it does not hold at this time of the boot clock, or null. */
@@ -33,7 +33,7 @@ final class Routes {
       if (nowNs >= untilNs) {
         return "credentials_changed";
       }
-      if (!confirmation.holds()) {
+      if (!bound.confirmation.holds()) {
         return "starting";
       }
       checkAtNs = Math.min(nowNs + CHECK_PERIOD_NS, untilNs);
@@ -78,7 +78,7 @@ final class Routes {
 
   void grant(Caller caller, Reply reply, Binding bound) {
     if (reply.scopeEndNs() != 0) {
-      put(grants, caller, new Grant(reply, bound.confirmation));
+      put(grants, caller, new Grant(reply, bound));
     }
   }
 

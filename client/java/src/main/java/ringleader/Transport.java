@@ -1,12 +1,8 @@
 package ringleader;
 
-import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import software.amazon.awssdk.core.SelectedAuthScheme;
-import software.amazon.awssdk.core.client.config.SdkClientConfiguration;
-import software.amazon.awssdk.core.client.config.SdkClientOption;
 import software.amazon.awssdk.core.interceptor.Context;
 import software.amazon.awssdk.core.interceptor.ExecutionAttribute;
 import software.amazon.awssdk.core.interceptor.ExecutionAttributes;
@@ -25,17 +21,12 @@ final class Transport implements ExecutionInterceptor {
   private final Map<String, Origin> origins = new ConcurrentHashMap<>();
   private final Cache cache;
   private final long network;
-  private final long clientTimeoutNs;
+  private final Timeouts timeouts;
 
-  Transport(Cache cache, long network, SdkClientConfiguration given) {
+  Transport(Cache cache, long network, Timeouts timeouts) {
     this.cache = cache;
     this.network = network;
-    clientTimeoutNs = Math.min(nanosOf(given.option(SdkClientOption.API_CALL_TIMEOUT)),
-        nanosOf(given.option(SdkClientOption.API_CALL_ATTEMPT_TIMEOUT)));
-  }
-
-  private static long nanosOf(Duration timeout) {
-    return timeout == null ? Long.MAX_VALUE : TimeUnit.NANOSECONDS.convert(timeout);
+    this.timeouts = timeouts;
   }
 
   @Override
@@ -44,10 +35,8 @@ final class Transport implements ExecutionInterceptor {
     context.httpRequest().firstMatchingHeader(ID_HEADER).ifPresent(id -> {
       attributes.putAttribute(ID, id);
       Keys keys = scheme == null ? null : Keys.of(scheme.identity().getNow(null));
-      long timeoutNs = context.request().overrideConfiguration().map(own -> Math.min(
-          nanosOf(own.apiCallTimeout().orElse(null)), nanosOf(own.apiCallAttemptTimeout().orElse(null))))
-          .orElse(Long.MAX_VALUE);
-      origins.put(id, new Origin(keys, attributes.getAttribute(Front.CALL), Math.min(timeoutNs, clientTimeoutNs)));
+      long timeoutNs = timeouts.shortestNs(context.request());
+      origins.put(id, new Origin(keys, attributes.getAttribute(Front.CALL), timeoutNs));
     });
   }
 

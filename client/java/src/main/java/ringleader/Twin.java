@@ -4,6 +4,7 @@ import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -20,9 +21,11 @@ import software.amazon.awssdk.identity.spi.IdentityProvider;
 /**
  * A second client of the SDK with the configuration of the plain one, whose HTTP client asks the cache first. The
  * provider is null if hits must pass through the SDK. The origin stands for the route before the SDK has built a
- * request: equal origins have equal routes. Clients with equal key prefixes share their results.
+ * request: equal origins have equal routes. Clients with equal key prefixes share their results. The codecs are empty
+ * if misses must pass through the SDK.
  */
-record Twin(SdkClient client, IdentityProvider<?> provider, Executor completions, String origin, String keyPrefix) {
+record Twin(SdkClient client, IdentityProvider<?> provider, Executor completions, String origin, String keyPrefix,
+    Map<String, Codec> codecs, Timeouts timeouts) {
   private static final AtomicLong LAST_ID = new AtomicLong();
 
   /** Falls back to the plain client. The SDK has no public way to copy a client, so this reads one private field. */
@@ -34,7 +37,8 @@ record Twin(SdkClient client, IdentityProvider<?> provider, Executor completions
       constructor.setAccessible(true);
       SdkClientConfiguration given = (SdkClientConfiguration) field.get(plain);
       long network = cache.options.trustRoute ? Networks.DIRECT : Networks.of(given, isAsync);
-      Transport transport = new Transport(cache, network, given);
+      Timeouts timeouts = Timeouts.of(given);
+      Transport transport = new Transport(cache, network, timeouts);
       List<ExecutionInterceptor> interceptors = new ArrayList<>(given.option(SdkClientOption.EXECUTION_INTERCEPTORS));
       interceptors.add(transport);
       SdkClientConfiguration.Builder own =
@@ -51,13 +55,17 @@ record Twin(SdkClient client, IdentityProvider<?> provider, Executor completions
       String keyPrefix = hasHooks ? Long.toString(LAST_ID.incrementAndGet()) : "";
       String origin = keyPrefix + " " + network + " " + given.option(SdkClientOption.ADDITIONAL_HTTP_HEADERS) + " "
           + given.option(SdkClientOption.CLIENT_ENDPOINT_PROVIDER).clientEndpoint();
+      // Without a fixed endpoint, the SDK may derive one from the name of the table.
+      boolean isDirect =
+          !hasHooks && !isAsync && given.option(SdkClientOption.CLIENT_ENDPOINT_PROVIDER).isEndpointOverridden();
       return new Twin(constructor.newInstance(own.build()),
           maySkip ? given.option(AwsClientOption.CREDENTIALS_IDENTITY_PROVIDER) : null,
-          given.option(SdkAdvancedAsyncClientOption.FUTURE_COMPLETION_EXECUTOR), origin, keyPrefix);
+          given.option(SdkAdvancedAsyncClientOption.FUTURE_COMPLETION_EXECUTOR), origin, keyPrefix,
+          isDirect ? Codec.allOf(plain) : Map.of(), timeouts);
     } catch (ReflectiveOperationException | RuntimeException | LinkageError error) {
       cache.counters.fail(plain.getClass().getName() + " is not a client of a known SDK; pass the result of "
           + "the SDK's own builder (" + error + ")");
-      return new Twin(plain, null, Runnable::run, "", "");
+      return new Twin(plain, null, Runnable::run, "", "", Map.of(), null);
     }
   }
 
