@@ -5,6 +5,7 @@
 #include "client/read_reports.h"
 #include "client/routing/map_watcher.h"
 #include "common/base/status.h"
+#include "common/env/turn.h"
 
 namespace ringleader::agent {
 namespace {
@@ -69,6 +70,9 @@ absl::StatusOr<std::unique_ptr<client::Connection>> Connect(
       router, std::make_unique<MapObservingNetwork>(std::move(network), std::move(on_replaced)),
       SystemThreads(), SystemClock(), Random(SystemEntropy()),
       CacheOptions{.bytes_max = cache_bytes, .name = options.cache.name});
+  // No application's callback runs there, so the threads of the sockets can do its work. That saves
+  // a miss two wake-ups.
+  SetTurnPolicy(connection->executor(), TurnPolicy::kNeverBlocks);
   RETURN_IF_ERROR(connection->AwaitMap(kConnectTimeout));
   return connection;
 }
