@@ -1,5 +1,7 @@
 #include "node/storage/reads/read_pool.h"
 
+#include <sched.h>
+
 #include <utility>
 
 #include "common/metrics/metrics.h"
@@ -14,6 +16,13 @@ constexpr uint64_t kLoadedBlockBytes = 4096;
 uint64_t HashOfPage(const Footprint& footprint) {
   const uint64_t shape = uint64_t{footprint.records_max} << 1 | (footprint.backward ? 1 : 0);
   return model::Xxh64(footprint.page.start, model::Xxh64(footprint.page.limit, shape));
+}
+
+// Keeps the calling thread from preempting others when it wakes. It keeps its share of the cores.
+// Otherwise each load would interrupt the applier twice. A refusal only costs time.
+void StopPreempting() {
+  const sched_param no_priority{};
+  sched_setscheduler(0, SCHED_BATCH, &no_priority);
 }
 
 }  // namespace
@@ -45,14 +54,26 @@ void ReadPool::Submit(Job job) {
   std::deque<Job>& queue = job.footprint.page.empty() ? items_ : pages_;
   if (job.caller == nullptr && queue.size() >= options_.threads_max / 2) return;
   queue.push_back(std::move(job));
-  if (NextQueue() == nullptr) return;
-  if (idle_.empty() && executors_.size() < options_.threads_max)
+  Executor* const woken = TakeThread();
+  lock.Unlock();
+  Wake(woken);
+}
+
+Executor* ReadPool::TakeThread() {
+  if (is_waking_ || NextQueue() == nullptr) return nullptr;
+  if (idle_.empty() && executors_.size() < options_.threads_max) {
     idle_.push_back(executors_.emplace_back(threads_.Start("read")).get());
-  if (idle_.empty()) return;
+    if (&threads_ == &SystemThreads()) idle_.back()->Post(StopPreempting);
+  }
+  if (idle_.empty()) return nullptr;
+  is_waking_ = true;
   Executor* const executor = idle_.back();
   idle_.pop_back();
-  lock.Unlock();
-  executor->Post([this, executor] { Work(executor); });
+  return executor;
+}
+
+void ReadPool::Wake(Executor* executor) {
+  if (executor != nullptr) executor->Post([this, executor] { Work(executor); });
 }
 
 // Pages take long, so they get at most half of the threads.
@@ -64,12 +85,15 @@ std::deque<ReadPool::Job>* ReadPool::NextQueue() {
 
 void ReadPool::Work(Executor* executor) {
   MutexLock lock(mutex_);
+  is_waking_ = false;
   while (std::deque<Job>* const queue = NextQueue()) {
     Job job = std::move(queue->front());
     queue->pop_front();
     const size_t pages = queue == &pages_ ? 1 : 0;
     running_pages_ += pages;
+    Executor* const woken = TakeThread();
     lock.Unlock();
+    Wake(woken);
     Run(std::move(job));
     lock.Lock();
     running_pages_ -= pages;

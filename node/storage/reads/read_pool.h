@@ -2,6 +2,9 @@
 // (node/scheduling.md). Nothing that it reads is used, not even an error: the applier reads the
 // records again.
 //
+// Waking a thread costs as much as a get, so a submitter wakes at most one, and that one wakes the
+// next before it reads. Invariant: if a job may start, a thread is waking or all are working.
+//
 // Thread-safe.
 #ifndef RINGLEADER_NODE_STORAGE_READS_READ_POOL_H_
 #define RINGLEADER_NODE_STORAGE_READS_READ_POOL_H_
@@ -73,6 +76,9 @@ class ReadPool {
   void Submit(Job job);
   // Returns the queue whose first job may start, or null.
   std::deque<Job>* NextQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Returns the thread that the caller must pass to Wake to keep the invariant, or null.
+  Executor* TakeThread() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Wake(Executor* executor);
   void Work(Executor* executor);
   void Run(Job job);
   void Read(const Job& job);
@@ -92,6 +98,7 @@ class ReadPool {
   size_t running_pages_ ABSL_GUARDED_BY(mutex_) = 0;
   std::vector<std::unique_ptr<Executor>> executors_ ABSL_GUARDED_BY(mutex_);
   std::vector<Executor*> idle_ ABSL_GUARDED_BY(mutex_);
+  bool is_waking_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
