@@ -27,6 +27,8 @@ constexpr uint64_t kWideTokens = UINT64_MAX / 5;
 constexpr Duration kPurgeStepMax = std::chrono::milliseconds(10);
 constexpr size_t kHeldFillsMax = 4096;
 constexpr size_t kHeldFillBytesMax = 4096;
+// Further fills are plain reads, which the fair queue bounds.
+constexpr size_t kLoadingFillsMax = 64;
 
 bool IsWrite(const data::v1::Request& request) {
   return request.has_put() || request.has_delete_() || request.has_update() ||
@@ -84,6 +86,9 @@ Partition::~Partition() {
   place_.registry.Closed(group_, this);
   if (place_.store.metrics != nullptr) place_.store.metrics->Closed(this);
   // An unanswered fill would end its session.
+  for (auto& [load, fill] : loading_fills_) {
+    if (fill.has_value()) held_fills_.push_back(*std::move(fill));
+  }
   for (const CacheFill& fill : held_fills_) {
     place_.cache_sessions->Send(fill.session, 0,
                                 FilledEvent(fill.number, ErrorResponse(data::v1::ERROR_UNAVAILABLE,
@@ -311,6 +316,7 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   orphans_->Expire(now);
   reads_.searches().Maintain(/*leads=*/leader_ != nullptr);
   reads_.ReleaseLocked();
+  GiveUpSlowLoads(replica);
   RetryHeldFills();
   if (state_.seal().has_value()) {
     state_.store().StopCompacting();
@@ -429,16 +435,19 @@ void Partition::MeasureStore(const Instant& now) {
 }
 
 LeaseGate::Refusal Partition::TryGrant(const Turn& turn, const CacheFill& fill,
-                                       uint64_t& page_bytes) {
+                                       uint64_t& page_bytes, std::optional<Footprint>* cold) {
   // Further queries of one frame go through the read queue, which yields to other work.
   if (page_bytes >= 4 * kPageBytesMax) return LeaseGate::Refusal::kLaneFull;
   // How large the item is is not known yet: a lane of which half is free has room for any.
   if (!place_.cache_sessions->HasRoom(fill.session, 0)) return LeaseGate::Refusal::kLaneFull;
   if (!place_.cache_sessions->MayGrant()) return LeaseGate::Refusal::kHolders;
   if (leader_ == nullptr) return LeaseGate::Refusal::kOff;
-  // A grant cannot be parked. The plain read loads the blocks, so the next fill gets a lease.
-  if (state_.store().ReadsWait() && !state_.store().IsInMemory(FootprintOf(fill.request, state_)))
-    return LeaseGate::Refusal::kLaneFull;
+  if (cold != nullptr && state_.store().ReadsWait()) {
+    if (Footprint read = FootprintOf(fill.request, state_); !state_.store().IsInMemory(read)) {
+      *cold = std::move(read);
+      return LeaseGate::Refusal::kLaneFull;
+    }
+  }
   LeaseGate::Refusal refusal = LeaseGate::Refusal::kLaneFull;
   place_.queues->Of(turn.replica()->applier())
       .GrantIfTimeLeft(reads_, fill.request.table_id(), [&] {
@@ -466,8 +475,47 @@ void Partition::RetryHeldFills() {
   });
 }
 
-// What gets no grant is read like everybody's.
+// Pages take long, so the fair queue loads them for a plain read, and the next fill gets a lease.
+bool Partition::LoadForGrant(const ReplicaPointer& replica, CacheFill& fill, Footprint footprint) {
+  if (!fill.request.has_get() || loading_fills_.size() >= kLoadingFillsMax ||
+      fill.request.ByteSizeLong() > kHeldFillBytesMax ||
+      WaiterElapsed(fill.received, context_.Now()) >= kFillHoldMax) {
+    return false;
+  }
+  loading_fills_.emplace(++last_load_, std::move(fill));
+  auto loaded = [&registry = place_.registry, weak = std::weak_ptr(replica), load = last_load_] {
+    const ReplicaPointer alive = weak.lock();
+    Partition* const partition = alive != nullptr ? registry.Open(alive->group()) : nullptr;
+    if (partition != nullptr) partition->AnswerLoadedFill(alive, load);
+  };
+  state_.store().Load(std::move(footprint), replica->applier(), std::move(loaded));
+  return true;
+}
+
+void Partition::AnswerLoadedFill(const ReplicaPointer& replica, uint64_t load) {
+  auto loaded = loading_fills_.extract(load);
+  if (loaded.empty() || !loaded.mapped().has_value()) return;
+  std::vector<CacheFill> fills;
+  fills.push_back(*std::move(loaded.mapped()));
+  AnswerFills(replica, std::move(fills), /*are_loaded=*/true);
+}
+
+// An unanswered fill would end its session. The retry makes it a plain read, which may be refused.
+void Partition::GiveUpSlowLoads(const ReplicaPointer& replica) {
+  for (auto& [load, fill] : loading_fills_) {
+    if (!fill.has_value() || WaiterElapsed(fill->received, context_.Now()) < kFillHoldMax) continue;
+    held_for_ = replica;
+    held_fills_.push_back(*std::exchange(fill, std::nullopt));
+  }
+}
+
 void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills) {
+  AnswerFills(replica, std::move(fills), /*are_loaded=*/false);
+}
+
+// What gets no grant is read like everybody's.
+void Partition::AnswerFills(const ReplicaPointer& replica, std::vector<CacheFill> fills,
+                            bool are_loaded) {
   CacheSessions* const sessions = place_.cache_sessions;
   CHECK(sessions != nullptr);
   const Turn turn = BeginTurn(replica);
@@ -480,7 +528,9 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
     // read only, which may be refused.
     cache::v1::Denial denial = cache::v1::DENIAL_NOT_ALLOWED;
     if (!fill.no_grant) {
-      const LeaseGate::Refusal refusal = TryGrant(turn, fill, page_bytes);
+      std::optional<Footprint> cold;
+      const auto refusal = TryGrant(turn, fill, page_bytes, are_loaded ? nullptr : &cold);
+      if (cold.has_value() && LoadForGrant(replica, fill, *std::move(cold))) continue;
       if (refusal == LeaseGate::Refusal::kPending && MayHoldFill(fill)) {
         held_for_ = replica;
         held_fills_.push_back(std::move(fill));

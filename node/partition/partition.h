@@ -12,6 +12,7 @@
 #define RINGLEADER_NODE_PARTITION_PARTITION_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -121,7 +122,14 @@ class Partition : public replication::StateMachine {
 
   Turn BeginTurn(const ReplicaPointer& replica) { return {leader_.get(), replica}; }
   bool CheckRequest(const ReplicaPointer& replica, PendingRequest& pending);
-  LeaseGate::Refusal TryGrant(const Turn& turn, const CacheFill& fill, uint64_t& page_bytes);
+  void AnswerFills(const ReplicaPointer& replica, std::vector<CacheFill> fills, bool are_loaded);
+  // Sets `cold` if only the disk prevents the grant. With a null `cold`, it may wait for the disk.
+  LeaseGate::Refusal TryGrant(const Turn& turn, const CacheFill& fill, uint64_t& page_bytes,
+                              std::optional<Footprint>* cold);
+  // Returns true, and takes `fill`, if its item is loaded for another try.
+  bool LoadForGrant(const ReplicaPointer& replica, CacheFill& fill, Footprint footprint);
+  void AnswerLoadedFill(const ReplicaPointer& replica, uint64_t load);
+  void GiveUpSlowLoads(const ReplicaPointer& replica);
   bool MayHoldFill(const CacheFill& fill) const;
   void RetryHeldFills();
   absl::Status Hash(const model::KeyRange& range);
@@ -153,6 +161,9 @@ class Partition : public replication::StateMachine {
 
   std::vector<CacheFill> held_fills_;  // of watches, until the write of their key is applied
   std::weak_ptr<replication::Replica> held_for_;
+  // The fills that wait for the ReadPool, by load. One that has given up leaves its place empty.
+  std::map<uint64_t, std::optional<CacheFill>> loading_fills_;
+  uint64_t last_load_ = 0;
 
   std::optional<Instant> space_sought_;  // for a store that found none
   std::optional<Admission::WithoutSpace> waits_for_space_;
