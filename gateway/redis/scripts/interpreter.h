@@ -1,5 +1,6 @@
-// Runs one script in a Lua 5.1 state of its own, so that nothing passes from one script to the
-// next. Only script processes use it.
+// Runs each script in a fresh Lua 5.1 state, so that nothing passes from one script to the next.
+// The state is restored from an image (lua_heap.h) that was saved before any script's code ran in
+// it. Only script processes use it.
 #ifndef RINGLEADER_GATEWAY_REDIS_SCRIPTS_INTERPRETER_H_
 #define RINGLEADER_GATEWAY_REDIS_SCRIPTS_INTERPRETER_H_
 
@@ -15,20 +16,23 @@ namespace ringleader::redis {
 // Bounds the data that a script can still reach. With garbage it may have twice as much.
 inline constexpr size_t kLuaBytesMax = 64 << 20;
 
-// Takes a "call" message and returns the command's reply.
-using CommandSender = std::function<std::string(const Arguments& message)>;
+// Sends messages to the gateway, of which the last is a "call", and returns the answer.
+using Exchange = std::function<Arguments(const std::string& messages)>;
 
 struct ScriptState;
 
-// Interpreter is a fresh state with its libraries, which a process prepares while it is idle.
+// Interpreter executes the messages of messages.h, one at a time.
 class Interpreter {
  public:
-  explicit Interpreter(const CommandSender& send);
+  explicit Interpreter(Exchange exchange);
   ~Interpreter();
 
-  // Executes a "run", "compile" or "describe" message (messages.h), and returns the reply. Returns
-  // nothing if the script ran out of memory or its reply is too large. May be called once.
+  // Executes a "run", "compile", "describe" or "failed" message, and returns the messages to send,
+  // of which the last is "done". Returns nothing if the script ran out of memory or its reply is
+  // too large.
   std::optional<std::string> Interpret(Arguments message);
+  // Frees the state of the last script. It must follow each Interpret.
+  void Clear();
 
  private:
   const std::unique_ptr<ScriptState> state_;

@@ -25,6 +25,13 @@ inline constexpr const char* kReplyMessage = "reply";
 // array with the name, the description and the flags of each function.
 inline constexpr const char* kCallMessage = "call";
 inline constexpr const char* kDoneMessage = "done";
+// A script does not wait for a command whose reply it discards, if an error would end the script.
+// It sends a "post", which has the script's line and then continues as a call, together with its
+// next "call" or "done". If a posted command fails, the gateway ignores the messages up to that
+// one, and answers "failed" with the line and the error. The process then sends another "done".
+inline constexpr const char* kPostMessage = "post";
+inline constexpr const char* kFailedMessage = "failed";
+inline constexpr int kPostsMax = 32;  // in a row
 // A call with this protocol only asks whether the caller has the rights for the command.
 inline constexpr int kCheckOnly = 0;
 

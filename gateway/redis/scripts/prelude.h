@@ -1,6 +1,6 @@
-// The Lua code that runs before each script. It builds the table `redis`, and removes the functions
-// that reach files or load bytecode. It returns the handler for the script's errors, and a function
-// that loads a library and then calls or describes its functions.
+// The Lua code that prepares the state of scripts. It builds the table `redis`, and removes the
+// functions that reach files or load bytecode. It returns the handler for a script's errors, and a
+// function that loads a library and then calls or describes its functions.
 #ifndef RINGLEADER_GATEWAY_REDIS_SCRIPTS_PRELUDE_H_
 #define RINGLEADER_GATEWAY_REDIS_SCRIPTS_PRELUDE_H_
 
@@ -9,12 +9,12 @@
 namespace ringleader::redis {
 
 inline constexpr absl::string_view kPrelude = R"lua(
-local send, sha1hex, setresp, note_line, check = ...
+local send, sha1hex, setresp, note_line, check, call = ...
 local error, type, tostring, loadtext, byte = error, type, tostring, loadstring, string.byte
 local function nothing() end
 local function refuse() error('Attempt to modify a readonly table', 2) end
 local functions = {
-  pcall = send, sha1hex = sha1hex, setresp = setresp, log = nothing, set_repl = nothing,
+  call = call, pcall = send, sha1hex = sha1hex, setresp = setresp, log = nothing, set_repl = nothing,
   LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
   REPL_NONE = 0, REPL_AOF = 1, REPL_SLAVE = 2, REPL_REPLICA = 2, REPL_ALL = 3,
   REDIS_VERSION = '7.4.0', REDIS_VERSION_NUM = 0x070400,
@@ -29,11 +29,6 @@ local functions = {
   error_reply = function(text)
     text = text:gsub('^%-', '')
     return {err = text:find(' ') and text or 'ERR ' .. text}
-  end,
-  call = function(...)
-    local reply = send(...)
-    if type(reply) == 'table' and reply.err then error(reply) end
-    return reply
   end,
 }
 redis = setmetatable({}, {__index = functions, __newindex = refuse, __metatable = false})
@@ -83,7 +78,6 @@ local function run_library(library, wanted, keys, arguments)
       described[#described + 1] = text
     end
   end
-  local call = functions.call
   functions.call, functions.pcall = nil
   library()
   functions.call, functions.pcall, functions.register_function = call, send, nil

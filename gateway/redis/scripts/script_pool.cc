@@ -65,6 +65,10 @@ struct ScriptPool::Worker {
   std::string principal;
   std::shared_ptr<Stream> stream;
   RequestParser parser{kScriptMessageBytesMax};
+  std::string received;
+  absl::string_view unparsed;  // the rest of `received`
+  int posts = 0;               // since the last message of another kind
+  Arguments failed_post;       // the answer to that next message, or empty
   std::optional<ScriptRun> run;
   absl::Status conflict;  // that has ended the run
   TimerId deadline = 0;   // 0 during a run: it has passed
@@ -110,17 +114,22 @@ void ScriptPool::EnforceDeadline(const WorkerPtr& worker) {
   worker->deadline = loop_.executor().PostAfter(left, [this, worker] { EnforceDeadline(worker); });
 }
 
-void ScriptPool::Dispatch() {
-  std::erase_if(workers_, [](const WorkerPtr& worker) {  // idle ones that something has killed
-    return !worker->run.has_value() && waitpid(worker->pid, nullptr, WNOHANG) != 0;
-  });
-  while (!waiting_.empty()) {
+ScriptPool::WorkerPtr ScriptPool::FindIdle(const std::string& principal) {
+  while (true) {
     WorkerPtr idle;
     for (const WorkerPtr& worker : workers_) {
       if (worker->run.has_value()) continue;
       idle = worker;
-      if (idle->principal == waiting_.front().principal) break;
+      if (idle->principal == principal) break;
     }
+    if (idle == nullptr || waitpid(idle->pid, nullptr, WNOHANG) == 0) return idle;
+    std::erase(workers_, idle);  // something has killed it
+  }
+}
+
+void ScriptPool::Dispatch() {
+  while (!waiting_.empty()) {
+    const WorkerPtr idle = FindIdle(waiting_.front().principal);
     const bool is_full = workers_.size() >= gateway::BufferLimit(kScriptProcessesMax, 2);
     if (idle == nullptr && is_full) return;
     ScriptRun run = std::move(waiting_.front());
@@ -164,30 +173,55 @@ void ScriptPool::Send(const WorkerPtr& worker, const Arguments& message) {
 void ScriptPool::Receive(const WorkerPtr& worker) {
   worker->stream->Read([this, worker](absl::string_view bytes) {
     if (bytes.empty()) return Finish(worker, worker->WhyClosed());
-    absl::StatusOr<Arguments> message = worker->parser.Next(bytes);
-    if (!message.ok() || !bytes.empty()) return Finish(worker, ScriptStopped());
-    message->empty() ? Receive(worker) : Handle(worker, *std::move(message));
+    worker->unparsed = worker->received.assign(bytes.data(), bytes.size());
+    Continue(worker);
   });
 }
 
+void ScriptPool::Continue(const WorkerPtr& worker) {
+  absl::StatusOr<Arguments> message = worker->parser.Next(worker->unparsed);
+  if (!message.ok()) return Finish(worker, ScriptStopped());
+  message->empty() ? Receive(worker) : Handle(worker, *std::move(message));
+}
+
 void ScriptPool::Handle(const WorkerPtr& worker, Arguments message) {
+  const bool is_post = message[0] == kPostMessage;
+  worker->posts = is_post ? worker->posts + 1 : 0;
+  if (is_post ? worker->posts > kPostsMax : !worker->unparsed.empty())
+    return Finish(worker, ScriptStopped());
+  if (!worker->failed_post.empty())
+    return is_post ? Continue(worker) : Send(worker, std::exchange(worker->failed_post, {}));
   if (message[0] == kDoneMessage && message.size() == 2)
     return Finish(worker, std::move(message[1]), /*has_ended=*/true);
   if (!worker->conflict.ok()) return Finish(worker, worker->conflict);
-  if (message[0] != kCallMessage || message.size() < 3 || !worker->run->call)
-    return Finish(worker, ScriptStopped());
-  const int protocol = message[1] == "3" ? 3 : message[1] == "2" ? 2 : kCheckOnly;
+  const bool is_command =
+      is_post ? message.size() > 3 : message[0] == kCallMessage && message.size() > 2;
+  if (!is_command || !worker->run->call) return Finish(worker, ScriptStopped());
+  Execute(worker, std::move(message));
+}
+
+void ScriptPool::Execute(const WorkerPtr& worker, Arguments message) {
+  std::optional<std::string> line;  // of a post
+  if (message[0] == kPostMessage) line = std::move(message[1]);
+  const int protocol_at = line.has_value() ? 2 : 1;
+  const std::string& named = message[protocol_at];
+  const int protocol = named == "3" ? 3 : named == "2" ? 2 : kCheckOnly;
   worker->resumed.reset();
-  message.erase(message.begin(), message.begin() + 2);
+  message.erase(message.begin(), message.begin() + protocol_at + 1);
   const auto call = worker->run->call;  // a copy, because the call may end the run
-  call(std::move(message), protocol, [this, worker](absl::StatusOr<std::string> reply) {
+  call(std::move(message), protocol, [this, worker, line](absl::StatusOr<std::string> reply) {
     worker->resumed = clock_.Now();
     // An error ends most scripts, which saves starting another process for the next attempt.
     if (absl::IsAborted(reply.status()) || absl::IsResourceExhausted(reply.status())) {
       worker->conflict = reply.status();
       reply = "-TRYAGAIN the script has met a conflict\r\n";
     }
-    reply.ok() ? Send(worker, {kReplyMessage, *std::move(reply)}) : Finish(worker, reply.status());
+    if (!reply.ok()) return Finish(worker, reply.status());
+    if (!line.has_value()) return Send(worker, {kReplyMessage, *std::move(reply)});
+    // The socket was closed during the command, and the remaining messages must not count.
+    if (worker->is_killed || worker->deadline == 0) return Finish(worker, worker->WhyClosed());
+    if (reply->starts_with('-')) worker->failed_post = {kFailedMessage, *line, *std::move(reply)};
+    Continue(worker);
   });
 }
 

@@ -48,11 +48,17 @@ class ScriptPool {
   using WorkerPtr = std::shared_ptr<Worker>;
 
   void Dispatch();
+  // Returns a live idle worker, of the principal if there is one, or null.
+  WorkerPtr FindIdle(const std::string& principal);
   void EnforceDeadline(const WorkerPtr& worker);
   absl::StatusOr<WorkerPtr> Spawn(const std::string& principal);
   void Send(const WorkerPtr& worker, const Arguments& message);
   void Receive(const WorkerPtr& worker);
+  // Handles the next message among the bytes that have arrived, or else receives more.
+  void Continue(const WorkerPtr& worker);
   void Handle(const WorkerPtr& worker, Arguments message);
+  // Executes the command of a "call" or a "post".
+  void Execute(const WorkerPtr& worker, Arguments message);
   // Kills the process unless its script `has_ended`.
   void Finish(const WorkerPtr& worker, absl::StatusOr<std::string> result, bool has_ended = false);
   void Kill(const WorkerPtr& worker);

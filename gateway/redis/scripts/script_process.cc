@@ -29,8 +29,7 @@ constexpr time_t kScriptProcessorSecondsMax = 1;
 // The socket to the gateway. The process ends when the socket fails.
 class GatewaySocket {
  public:
-  static void Send(const Arguments& message) {
-    const std::string bytes = EncodeMessage(message);
+  static void Send(const std::string& bytes) {
     for (size_t sent = 0; sent < bytes.size();) {
       const ssize_t count = write(STDIN_FILENO, bytes.data() + sent, bytes.size() - sent);
       if (count <= 0) std::_Exit(0);
@@ -102,29 +101,33 @@ bool IsScriptProcess(int argc, char** argv) {
 int RunScriptProcess() {
   for (GatewaySocket gateway;;) {
     gateway.Receive();
-    GatewaySocket::Send({kDoneMessage, "-ERR scripts need a build with -DRINGLEADER_LUA=ON\r\n"});
+    GatewaySocket::Send(
+        EncodeMessage({kDoneMessage, "-ERR scripts need a build with -DRINGLEADER_LUA=ON\r\n"}));
   }
 }
 #else
 int RunScriptProcess() {
   Random seeds(SystemEntropy());
   ScriptName("");  // OpenSSL opens files at its first use
-  CheckLuaStringLayout();
+  CheckLuaLayout();
   const bool is_confined = Confine();
   GatewaySocket gateway;
-  const CommandSender send = [&gateway](const Arguments& call) {
-    GatewaySocket::Send(call);
-    return std::move(gateway.Receive().back());
-  };
+  Interpreter interpreter([&gateway](const std::string& messages) {
+    GatewaySocket::Send(messages);
+    return gateway.Receive();
+  });
   while (true) {
-    Interpreter interpreter(send);
-    Arguments message = gateway.Receive();
     std::srand(static_cast<unsigned>(seeds.Next()));  // for math.random
-    std::optional<std::string> reply = "-ERR scripts need seccomp, which this system refuses\r\n";
-    if (is_confined && RestartScriptTimer()) reply = interpreter.Interpret(std::move(message));
-    if (!reply.has_value()) return 1;
+    Arguments message = gateway.Receive();
+    const std::optional<std::string> messages =
+        is_confined && RestartScriptTimer()
+            ? interpreter.Interpret(std::move(message))
+            : EncodeMessage(
+                  {kDoneMessage, "-ERR scripts need seccomp, which this system refuses\r\n"});
+    if (!messages.has_value()) return 1;
     RestartScriptTimer();  // freeing the state is not part of the script
-    GatewaySocket::Send({kDoneMessage, *std::move(reply)});
+    GatewaySocket::Send(*messages);
+    interpreter.Clear();
   }
 }
 #endif

@@ -4,49 +4,13 @@
 #include <cstring>
 #include <lua.hpp>
 #include <new>
-#include <string_view>
 
 #include "common/base/check.h"
+#include "gateway/redis/scripts/lua_layout.h"
 #include "model/token.h"
 
 namespace ringleader::redis {
 namespace {
-
-// Lua's private headers are not installed. These are the leading fields of its structures in the
-// final release of 5.1.
-static_assert(std::string_view(LUA_RELEASE) == "Lua 5.1.5");
-
-struct InternedString {
-  InternedString* next;
-  uint8_t type;
-  uint8_t color;
-  uint8_t keyword;
-  uint32_t hash;
-  size_t size;
-
-  char* bytes() { return reinterpret_cast<char*>(this + 1); }
-};
-
-struct LuaGlobals {
-  InternedString** chains;
-  uint32_t strings;
-  int chain_count;  // a power of two
-  lua_Alloc allocate;
-  void* allocator_state;
-  uint8_t current_white;
-
-  InternedString*& ChainOf(uint32_t hash) const { return chains[hash & (chain_count - 1)]; }
-};
-
-struct LuaThread {
-  void* next;
-  uint8_t type;
-  uint8_t color;
-  uint8_t status;
-  void* top;
-  void* base;
-  LuaGlobals* globals;
-};
 
 // The collector alternates between two whites. An object of the other one is about to be freed.
 constexpr uint8_t kLuaWhites = 3;
@@ -85,7 +49,7 @@ void* __wrap_luaS_newlstr(lua_State* lua, const char* bytes, size_t size) {
 }
 }
 
-void CheckLuaStringLayout() {
+void CheckLuaLayout() {
   lua_State* const lua = luaL_newstate();
   const LuaGlobals& globals = GlobalsOf(lua);
   CHECK(globals.allocate == lua_getallocf(lua, nullptr));
@@ -93,6 +57,11 @@ void CheckLuaStringLayout() {
   const auto* const sample = reinterpret_cast<const InternedString*>(lua_tostring(lua, -1)) - 1;
   CHECK(sample->type == LUA_TSTRING && sample->size == lua_objlen(lua, -1));
   CHECK(sample->color == (globals.current_white & kLuaWhites));
+  lua_pushcfunction(lua, [](lua_State* called) {
+    CHECK_EQ(WantedResults(called), 3);
+    return 0;
+  });
+  lua_call(lua, 0, 3);
   lua_close(lua);
 }
 

@@ -7,8 +7,8 @@
 
 namespace ringleader::redis {
 
-// Ends the process unless the library has the memory layout that the replacement relies on.
-void CheckLuaStringLayout();
+// Ends the process unless the library has the memory layout of lua_layout.h.
+void CheckLuaLayout();
 
 }  // namespace ringleader::redis
 
