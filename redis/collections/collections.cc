@@ -231,12 +231,14 @@ std::optional<double> SortedSet::Find(absl::string_view member) const {
 }
 
 void SortedSet::Put(absl::string_view member, double score) {
+  for (Tree& tree : trees_) tree.PreferSmallLeaves();
   if (const std::optional<double> old = Find(member)) trees_[1].Erase(RankedKey(*old, member));
   trees_[0].Put({HashedKey(member), RankedKey(score, "")});
   trees_[1].Put({RankedKey(score, member), ""});
 }
 
 bool SortedSet::Erase(absl::string_view member) {
+  for (Tree& tree : trees_) tree.PreferSmallLeaves();
   const std::optional<double> score = Find(member);
   if (!score.has_value()) return false;
   trees_[1].Erase(RankedKey(*score, member));
@@ -244,6 +246,7 @@ bool SortedSet::Erase(absl::string_view member) {
 }
 
 void SortedSet::EraseRange(Span span) {
+  for (Tree& tree : trees_) tree.PreferSmallLeaves();
   if (span.size() <= size() / 2) {
     for (const Entry& entry : Range(span)) trees_[0].Erase(HashedKey(entry.second));
     return trees_[1].EraseRange(span);

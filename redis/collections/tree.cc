@@ -9,6 +9,9 @@ namespace ringleader::redis {
 namespace {
 
 constexpr size_t kFirstVisitedEntries = 16;
+// The sizes of a tree that may have small leaves.
+constexpr size_t kSmallLeavesFromBytes = 16 * kLeafBytesMax;
+constexpr size_t kSmallLeavesUpToBytes = 2 << 20;
 
 template <typename Element>
 auto IteratorAt(std::vector<Element>& elements, size_t at) {
@@ -39,12 +42,12 @@ std::string BoundBetween(const std::string& lower, const std::string& upper) {
   return upper.substr(0, static_cast<size_t>(differing.second - upper.begin()) + 1);
 }
 
-void SplitIfLarge(std::vector<Child>& siblings, size_t at) {
+void SplitIfLarge(std::vector<Child>& siblings, size_t at, size_t leaf_bytes_max) {
   Child& left = siblings[at];
   if (left.changed == nullptr) return;
   Page& page = *left.changed;
   if (page.children.size() <= kChildrenMax &&
-      (page.entries.size() < 2 || left.bytes <= kLeafBytesMax)) {
+      (page.entries.size() < 2 || left.bytes <= leaf_bytes_max)) {
     return;
   }
   CHECK(page.entries.empty() || page.children.empty());
@@ -57,8 +60,8 @@ void SplitIfLarge(std::vector<Child>& siblings, size_t at) {
   Recount(left);
   Recount(right);
   siblings.insert(IteratorAt(siblings, at + 1), std::move(right));
-  SplitIfLarge(siblings, at + 1);
-  SplitIfLarge(siblings, at);
+  SplitIfLarge(siblings, at + 1, leaf_bytes_max);
+  SplitIfLarge(siblings, at, leaf_bytes_max);
 }
 
 Page SealPage(const Page& page, Random& random, PageChanges& changes) {
@@ -95,6 +98,12 @@ Span SpanWithin(Span span, size_t first, size_t count) {
 Tree::Tree(Page root, const PageSpace& space) : space_(space) {
   root_.changed = std::make_shared<Page>(std::move(root));
   Recount(root_);
+}
+
+size_t Tree::LeafBytesMax() const {
+  const bool is_small = prefers_small_leaves_ && space_.generation != 0 &&
+                        bytes() >= kSmallLeavesFromBytes && bytes() <= kSmallLeavesUpToBytes;
+  return is_small ? kSmallLeafBytesMax : kLeafBytesMax;
 }
 
 // Returns the index of the entry or child at the position, and makes a rank relative to that child.
@@ -223,7 +232,7 @@ void Tree::ChangeBelow(Child& child, int level, Position position, LeafChange ch
   ChangeBelow(below, level - 1, position, change);
   child.count += below.count;
   child.bytes += below.bytes;
-  SplitIfLarge(page->children, at);
+  SplitIfLarge(page->children, at, LeafBytesMax());
 }
 
 void Tree::Change(const Position& position, LeafChange change) {
@@ -234,7 +243,7 @@ void Tree::Change(const Position& position, LeafChange change) {
   }
   Page top{.height = static_cast<uint8_t>(height() + 1)};
   top.children.push_back(std::move(root_));
-  SplitIfLarge(top.children, 0);
+  SplitIfLarge(top.children, 0, kLeafBytesMax);
   root_ = Child{.changed = std::make_shared<Page>(std::move(top))};
   Recount(root_);
 }
@@ -291,14 +300,14 @@ void Tree::MergeIfSmall(Page& parent, size_t at) {
   std::vector<Child>& siblings = parent.children;
   const int level = parent.height - 1;
   if (siblings.size() < 2 || at >= siblings.size() || siblings[at].changed == nullptr) return;
-  if (level == 0 ? siblings[at].bytes > kLeafBytesMax / 4
+  if (level == 0 ? siblings[at].bytes > LeafBytesMax() / 4
                  : siblings[at].changed->children.size() > kChildrenMax / 4) {
     return;
   }
   if (at + 1 == siblings.size()) --at;
   Child& left = siblings[at];
   Child& right = siblings[at + 1];
-  if (level == 0 && left.bytes + right.bytes > kLeafBytesMax) return;
+  if (level == 0 && left.bytes + right.bytes > LeafBytesMax()) return;
   const Page* const first = Read(left, level);
   const Page* const second = Read(right, level);
   if (first == nullptr || second == nullptr) return;

@@ -21,6 +21,7 @@
 namespace ringleader::redis {
 
 inline constexpr size_t kLeafBytesMax = 4096;  // unless the leaf has only one entry
+inline constexpr size_t kSmallLeafBytesMax = 1024;
 inline constexpr size_t kChildrenMax = 128;
 
 // Positions from `begin` up to `end`, which is excluded.
@@ -46,6 +47,10 @@ class Tree {
 
   // Without a source, every stored page is missing.
   void ReadFrom(PageSource* source) { source_ = source; }
+  // Makes further changes split the leaves that they touch at kSmallLeafBytesMax, so that scattered
+  // changes rewrite fewer bytes. It has no effect on a tiny tree, which may soon fit into its key's
+  // item again, nor on a huge one, whose number of pages the limits of commits depend on.
+  void PreferSmallLeaves() { prefers_small_leaves_ = true; }
   const PageSpace& space() const { return space_; }
   size_t size() const { return root_.count; }
   size_t bytes() const { return root_.bytes; }
@@ -94,6 +99,7 @@ class Tree {
   // `height` is that of the child's page. Both return null if it is missing.
   const Page* Read(const Child& child, int height) const;
   Page* Edit(Child& child, int height) const;
+  size_t LeafBytesMax() const;
   int height() const { return root_.changed == nullptr ? 0 : root_.changed->height; }
 
   // Returns the entry at or after the position within its leaf, and that entry's rank.
@@ -108,6 +114,7 @@ class Tree {
   Child root_;
   PageSpace space_;
   PageSource* source_ = nullptr;
+  bool prefers_small_leaves_ = false;
   std::vector<uint64_t> dropped_;  // the ids of stored pages that are no longer used
 };
 
