@@ -1,8 +1,9 @@
 # Files of items, for ringctl and the coordinators' imports and exports.
 find_package(ZLIB REQUIRED)
 find_library(ZSTD_LIBRARY zstd REQUIRED)
+find_library(DEFLATE_LIBRARY deflate REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS formats/*.cc)
-ringleader_library(records SOURCES ${sources} DEPS ringleader::model ringleader::common absl::str_format ZLIB::ZLIB ${ZSTD_LIBRARY})
+ringleader_library(records SOURCES ${sources} DEPS ringleader::model ringleader::common absl::str_format ZLIB::ZLIB ${ZSTD_LIBRARY} ${DEFLATE_LIBRARY})
 target_compile_definitions(ringleader_records PRIVATE ZLIB_CONST)
 
 file(GLOB sources CONFIGURE_DEPENDS snapshot/*.cc)

@@ -9,7 +9,7 @@ RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
       libgrpc++1.51 libprotobuf32 libabsl20220623 libsnappy1v5 libsimdjson14 libssl3 libspdlog1.10 \
       libprometheus-cpp-core1.0 libprometheus-cpp-pull1.0 libtcmalloc-minimal4 libcurl4 libseccomp2 \
-      libyaml-cpp0.7 ca-certificates \
+      libyaml-cpp0.7 libdeflate0 ca-certificates \
  && apt-get download -q libleveldb1d \
  && install -d /usr/share/doc/ringleader \
  && dpkg-deb --fsys-tarfile libleveldb1d_*.deb \

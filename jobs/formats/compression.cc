@@ -1,5 +1,6 @@
 #include "jobs/formats/compression.h"
 
+#include <libdeflate.h>
 #include <zlib.h>
 #include <zstd.h>
 
@@ -15,7 +16,6 @@ namespace {
 
 constexpr size_t kInflatedChunkBytes = 256 << 10;
 constexpr int kGzipWindowBits = 16 + MAX_WBITS;
-constexpr int kGzipMemoryLevel = 8;  // zlib's default; each call clears that memory
 
 class Inflater {
  public:
@@ -97,18 +97,15 @@ ReadBytes Decompressed(absl::string_view head, ReadBytes input) {
   };
 }
 
+// libdeflate is up to three times as fast as zlib, but cannot read a stream in parts.
 std::string Gzip(absl::string_view text) {
-  z_stream stream = {};
-  CHECK(deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, kGzipWindowBits, kGzipMemoryLevel,
-                     Z_DEFAULT_STRATEGY) == Z_OK);
-  std::string out(deflateBound(&stream, text.size()), '\0');
-  stream.next_in = reinterpret_cast<const Bytef*>(text.data());
-  stream.avail_in = static_cast<uInt>(text.size());
-  stream.next_out = reinterpret_cast<Bytef*>(out.data());
-  stream.avail_out = static_cast<uInt>(out.size());
-  CHECK(deflate(&stream, Z_FINISH) == Z_STREAM_END);
-  out.resize(stream.total_out);
-  deflateEnd(&stream);
+  libdeflate_compressor* const compressor = libdeflate_alloc_compressor(/*compression_level=*/1);
+  CHECK(compressor != nullptr);
+  std::string out(libdeflate_gzip_compress_bound(compressor, text.size()), '\0');
+  out.resize(
+      libdeflate_gzip_compress(compressor, text.data(), text.size(), out.data(), out.size()));
+  libdeflate_free_compressor(compressor);
+  CHECK(!out.empty());
   return out;
 }
 
