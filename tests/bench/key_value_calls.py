@@ -28,7 +28,7 @@ def caller(channel: Any, watch: Timer) -> Callable[..., Any]:
             stream = channel.unary_stream(path)(request, timeout=60)
             try:
                 return next(each for each in map(parse, stream)
-                            if not getattr(each, "more", False) and not getattr(each, "waiting", ""))
+                            if (each.HasField("offer") if name == "Lock" else not getattr(each, "more", False)))
             finally:
                 stream.cancel()
 
