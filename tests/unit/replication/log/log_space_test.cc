@@ -264,7 +264,8 @@ TEST_F(LogSpaceTest, ZerosGoAheadOfSmallBatches) {
   EXPECT_GE(small, 9u * (256 << 10));
   EXPECT_LE(small, 11u * (256 << 10));
   EXPECT_EQ(zeroed_by(5, 200'000), 0u);
-  EXPECT_EQ(zeroed_by(1, 1000), uint64_t{256 << 10});
+  EXPECT_EQ(zeroed_by(1, 1000), 0u) << "one small batch among large ones";
+  EXPECT_EQ(zeroed_by(30, 1000), uint64_t{256 << 10});
 }
 
 TEST_F(LogSpaceTest, WorksOnTheMachinesFileSystem) {
