@@ -14,7 +14,8 @@ local error, type, tostring, loadtext, byte = error, type, tostring, loadstring,
 local function nothing() end
 local function refuse() error('Attempt to modify a readonly table', 2) end
 local functions = {
-  call = call, pcall = send, sha1hex = sha1hex, setresp = setresp, log = nothing, set_repl = nothing,
+  call = call, pcall = send, sha1hex = sha1hex, setresp = setresp,
+  log = nothing, set_repl = nothing,
   LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
   REPL_NONE = 0, REPL_AOF = 1, REPL_SLAVE = 2, REPL_REPLICA = 2, REPL_ALL = 3,
   REDIS_VERSION = '7.4.0', REDIS_VERSION_NUM = 0x070400,
