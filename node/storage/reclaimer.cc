@@ -144,7 +144,7 @@ void Reclaimer::Request(const model::KeyRange& range) {
   }
 }
 
-void Reclaimer::QueueWorthwhile(uint64_t free_bytes) {
+void Reclaimer::QueueWorthwhile(uint64_t free_bytes, bool is_disk_tight) {
   const Instant now = clock_.Now();
   for (auto next = deleted_.begin(); next != deleted_.end();) {
     const auto current = next++;
@@ -154,7 +154,7 @@ void Reclaimer::QueueWorthwhile(uint64_t free_bytes) {
     deleted.since = now;
     const uint64_t bytes = BytesOf(deleted.keys);
     const bool goes_on = std::exchange(deleted.judged_count, deleted.count) != deleted.count;
-    const bool may_wait = goes_on && free_bytes > bytes + kPieceBytes;
+    const bool may_wait = goes_on && !is_disk_tight && free_bytes > bytes + kPieceBytes;
     if (deleted.bytes * (may_wait ? kLiveBytesPerDeletedSoFar : kLiveBytesPerDeleted) < bytes)
       continue;
     queue_.push_back(std::move(deleted.keys));
@@ -181,8 +181,8 @@ model::KeyRange Reclaimer::TakePiece(uint64_t bytes_max) {
   return piece;
 }
 
-void Reclaimer::Advance(uint64_t free_bytes) {
-  if (queue_.empty()) QueueWorthwhile(free_bytes);
+void Reclaimer::Advance(uint64_t free_bytes, bool is_disk_tight) {
+  if (queue_.empty()) QueueWorthwhile(free_bytes, is_disk_tight);
   if ((queue_.empty() && !empties_level_zero_) || free_bytes < kReclaimFreeBytesMin ||
       !running_->Change(Running::Phase::kIdle, Running::Phase::kPosted)) {
     return;

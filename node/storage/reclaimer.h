@@ -45,8 +45,9 @@ class Reclaimer {
   void Request(const model::KeyRange& range);
   // Makes the next piece flush the memtable and empty level 0, whose files span all keys.
   void RequestLevelZero() { empties_level_zero_ = true; }
-  // Starts the next piece if none is running. `free_bytes` is the free space on the disk.
-  void Advance(uint64_t free_bytes);
+  // Starts the next piece if none is running. `free_bytes` is the free space on the disk. On
+  // a tight one, it does not wait for further deletes.
+  void Advance(uint64_t free_bytes, bool is_disk_tight);
 
   bool has_work() const { return empties_level_zero_ || !queue_.empty() || !deleted_.empty(); }
   // Returns true if no requested range is waiting or being compacted.
@@ -66,7 +67,7 @@ class Reclaimer {
   };
 
   uint64_t BytesOf(const model::KeyRange& range) const;
-  void QueueWorthwhile(uint64_t free_bytes);
+  void QueueWorthwhile(uint64_t free_bytes, bool is_disk_tight);
   model::KeyRange TakePiece(uint64_t bytes_max);
 
   leveldb::DB& database_;

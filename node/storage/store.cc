@@ -268,7 +268,8 @@ void Store::Reclaim() {
   // Each piece freezes the memtable. If that had to wait, the applier's writes would wait behind
   // it.
   if (env_.has_frozen_memtable() || LevelZeroFiles() > kLevelZeroFilesCalm) return;
-  reclaimer_->Advance(place_.file_system.FreeBytes(directory_).value_or(UINT64_MAX));
+  reclaimer_->Advance(place_.file_system.FreeBytes(directory_).value_or(UINT64_MAX),
+                      place_.budgets != nullptr && place_.budgets->memtables.IsDiskTight());
 }
 
 // The reclaimer has not seen the deletes from before a restart.

@@ -197,7 +197,7 @@ TEST_F(DeletedKeysTest, DeletesThatPileUpAreCompactedWithoutARequest) {
   EXPECT_TRUE(store_->Get(ItemKey(1, 900)).ok());
 }
 
-TEST_F(DeletedKeysTest, AThirdOfARangeIsCompactedOnlyAfterTheDeletesEnd) {
+TEST_F(DeletedKeysTest, AThirdOfARangeIsCompactedAfterTheDeletesEndOrOnATightDisk) {
   simulation::Simulation simulation(1);
   const simulation::SimulatedClock clock(simulation, 1);
   FlushShield shield;
@@ -207,9 +207,14 @@ TEST_F(DeletedKeysTest, AThirdOfARangeIsCompactedOnlyAfterTheDeletesEnd) {
   for (uint64_t i = 0; i < 3000; i += 3) reclaimer.Deleting(ItemKey(1, i));
   for (const bool has_ended : {false, true}) {
     simulation.RunFor(std::chrono::seconds(6));
-    reclaimer.Advance(UINT64_MAX);
+    reclaimer.Advance(UINT64_MAX, /*is_disk_tight=*/false);
     EXPECT_EQ(reclaimer.has_work(), !has_ended);
   }
+  while (!reclaimer.IsIdle()) BlockFor(std::chrono::milliseconds(5));
+  for (uint64_t i = 0; i < 3000; i += 3) reclaimer.Deleting(ItemKey(1, i));
+  simulation.RunFor(std::chrono::seconds(6));
+  reclaimer.Advance(UINT64_MAX, /*is_disk_tight=*/true);
+  EXPECT_FALSE(reclaimer.has_work());
   while (!reclaimer.IsIdle()) BlockFor(std::chrono::milliseconds(5));
 }
 
