@@ -28,9 +28,12 @@ size_t AppliersOf(const NodeSeen& node) { return std::max<size_t>(node.process.a
 
 bool HasIdleCores(const NodeSeen& node) { return node.process.processor().idle() >= kRoomyIdleMin; }
 
-// Cores that wait for a disk are idle, but the node then has no room for work of that disk.
+// Cores that wait for a disk are idle, but the node then has no room for work of that disk. A large
+// host has idle cores even then, so the waiting ones count too. The appliers stand for its size.
 bool HasIdleDisk(const NodeSeen& node) {
-  return node.process.processor().idle() - node.process.processor().disk_wait() >= kRoomyIdleMin;
+  const v1::ProcessorUse& use = node.process.processor();
+  return use.idle() - use.disk_wait() >= kRoomyIdleMin &&
+         use.disk_wait() * static_cast<float>(AppliersOf(node)) < 1;
 }
 
 std::string PercentText(double share) { return absl::StrCat(std::lround(100 * share), "%"); }

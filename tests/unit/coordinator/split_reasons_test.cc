@@ -174,7 +174,11 @@ TEST_F(SplitReasonsTest, ASaturatedDeviceIsNoReason) {
   for (const uint64_t node : {2, 3}) Processor(node).set_disk_wait(0.8F);
   EXPECT_FALSE(SplitsWithin(60));
   EXPECT_THAT(planner_.hindered().Warnings(), testing::IsEmpty());
+  // On a large host, a tenth of the cores stands for several waiting threads.
   Processor(3).set_disk_wait(0.1F);
+  seen_[3].process.set_appliers(16);
+  EXPECT_FALSE(SplitsWithin(60));
+  seen_[3].process.set_appliers(1);
   EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_DISK);
 }
 
