@@ -73,8 +73,6 @@ bool Router::ReadAcrossPartitions(Operation& operation) {
   if (std::ranges::count(partitions, partitions.front()) == std::ssize(partitions)) return false;
   ++operation.attempts;
   operation.target = {};
-  // By this id, a node admits all parts under a throughput limit once it has admitted one.
-  if (operation.request.trace_id() == 0) operation.request.set_trace_id(random_.Next());
   const MapTable* first = map_.FindTable(ActionsOf(operation.request)[0].table_id());
   StartTransactGet(*this, operation.request, partitions,
                    first == nullptr ? TransactionLimits() : LimitsOfTransaction(first->schema),

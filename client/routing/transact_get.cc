@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace ringleader::client {
@@ -26,24 +27,32 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
   }
 
   void SendRound() {
-    unanswered_ = places_.size();
-    for (const auto& [partition, places] : places_) {
+    Parts all;
+    for (const auto& [partition, places] : places_) all.push_back(&places);
+    Send(all);
+  }
+
+ private:
+  using Parts = std::vector<const std::vector<int>*>;  // the places of each
+
+  void Send(const Parts& parts) {
+    unanswered_ = parts.size();
+    for (const std::vector<int>* const places : parts) {
       data::v1::Request part;
       part.set_timeout_ms(static_cast<uint32_t>(
           std::max<int64_t>((deadline_ - router_.Now()) / std::chrono::milliseconds(1), 1)));
       part.set_trace_id(request_.trace_id());
       part.set_wants_time(request_.wants_time());
-      for (const int place : places)
+      for (const int place : *places)
         *part.mutable_transact_get()->add_gets() = request_.transact_get().gets(place);
-      router_.ExecutePart(std::move(part), [self = shared_from_this(),
-                                            &of_part = places](data::v1::Response answer) {
-        self->Take(of_part, std::move(answer));
-        if (--self->unanswered_ == 0) self->EndRound();
-      });
+      router_.ExecutePart(std::move(part),
+                          [self = shared_from_this(), places](data::v1::Response answer) {
+                            self->Take(*places, std::move(answer));
+                            if (--self->unanswered_ == 0) self->EndRound();
+                          });
     }
   }
 
- private:
   void Take(const std::vector<int>& places, data::v1::Response answer) {
     if (answer.error() == data::v1::ERROR_TRANSACTION_CANCELED) {
       is_canceled_ = true;
@@ -51,9 +60,12 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
       for (data::v1::Response& result : *answer.mutable_results()) {
         if (result.id() < places.size()) result.set_id(places[result.id()]);
       }
-      if (!failure_.has_value()) failure_ = std::move(answer);
+      if (answer.throttled_reads()) over_limit_.push_back(&places);
+      if (!failure_.has_value() || failure_->throttled_reads()) failure_ = std::move(answer);
       return;
     }
+    for (const int place : places)
+      admitted_tables_.insert(request_.transact_get().gets(place).table_id());
     response_.set_time_us(std::max(response_.time_us(), answer.time_us()));
     response_.set_latest_time_us(std::max(response_.latest_time_us(), answer.latest_time_us()));
     for (size_t i = 0; i < places.size() && i < static_cast<size_t>(answer.results_size()); ++i) {
@@ -64,8 +76,27 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
     }
   }
 
+  // A table's throughput limit admits all parts if it has admitted one. Otherwise the parts that
+  // pass would use up the capacity in every attempt. Returns false if no refused get is admitted.
+  bool AdmitRefusedGets() {
+    bool any = false;
+    for (const std::vector<int>* const places : over_limit_) {
+      for (const int place : *places) {
+        data::v1::Request& get = *request_.mutable_transact_get()->mutable_gets(place);
+        if (get.is_admitted() || !admitted_tables_.contains(get.table_id())) continue;
+        get.set_is_admitted(true);
+        any = true;
+      }
+    }
+    return any;
+  }
+
   void EndRound() {
-    if (failure_.has_value()) return done_(*std::move(failure_));
+    if (failure_.has_value()) {
+      if (!failure_->throttled_reads() || !AdmitRefusedGets()) return done_(*std::move(failure_));
+      failure_.reset();
+      return Send(std::exchange(over_limit_, {}));
+    }
     if (is_canceled_) {
       for (data::v1::Response& result : *response_.mutable_results()) result.clear_item();
       MarkCanceled(&response_);
@@ -102,7 +133,9 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
   size_t item_bytes_ = 0;
   bool is_checking_ = false;  // in the second round
   bool is_canceled_ = false;
-  std::optional<data::v1::Response> failure_;
+  std::optional<data::v1::Response> failure_;  // another error outranks a throughput limit
+  Parts over_limit_;
+  std::set<uint64_t> admitted_tables_;
   data::v1::Response response_;
 };
 

@@ -26,6 +26,7 @@ class TokenBucket {
   }
   void Charge(double units) { balance_ -= units; }
 
+  double balance() const { return balance_; }
   bool has_room() const { return balance_ > 0; }
   // Returns the time in which a positive `rate` repays a negative balance.
   Seconds Debt(double rate) const { return Seconds(std::max(-balance_, 0.0) / rate); }

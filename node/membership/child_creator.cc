@@ -46,7 +46,7 @@ void ChildCreator::Stage(Job job) {
   });
 }
 
-// The plan file is never read. It shows that the replica may have existed, even if the log forgets.
+// The plan file shows that the replica may have existed, even if the log forgets.
 void ChildCreator::Staged(Job job, absl::Status status) {
   if (absl::IsUnavailable(status) && ++job.attempts < kChildPollsMax) {
     executor_.PostAfter(kChildPollPause,

@@ -271,9 +271,9 @@ absl::StatusOr<data::v1::Response> ReadQueue::ServeTransaction(const data::v1::R
   const bool compares = request.transact_get().gets(0).has_unchanged();
   CapacityLimits* const capacity = compares ? nullptr : context_.CapacityOf(request);
   for (size_t i = 0; capacity != nullptr && i < plan.tables.size(); ++i) {
-    const std::string attempt = request.trace_id() == 0 ? "" : absl::StrCat(request.trace_id());
+    const bool is_admitted = request.transact_get().gets(static_cast<int>(i)).is_admitted();
     const TableInfo& table = *plan.tables[i];
-    if (auto refusal = capacity->CheckRead(table.record.id, &table.schema, attempt))
+    if (auto refusal = capacity->CheckRead(table.record.id, &table.schema, is_admitted))
       return *std::move(refusal);
   }
   ASSIGN_OR_RETURN(

@@ -15,8 +15,10 @@ constexpr double kProvisionedBurstSeconds = 300;
 constexpr double kOnDemandBurstSeconds = 1;
 constexpr double kCapacityRetryMinMs = 20;
 constexpr double kCapacityRetryMaxMs = 1000;
-constexpr size_t kAdmittedAttemptsMax = 256;
-constexpr Duration kAdmissionLasts = std::chrono::seconds(2);
+// A node repays slowly until its share has followed its debt, so a minute is not yet deep.
+constexpr double kDeepDebtSeconds = 60;
+// A read transaction has up to 4 MiB in 100 items, and each unit counts twice.
+constexpr double kTransactionReadUnitsMax = 2 * ((4 << 20) / kReadUnitBytes + 100);
 
 }  // namespace
 
@@ -43,13 +45,16 @@ void CapacityLimits::SetShares(const coordinator::v1::CapacityShares& shares) {
 
 std::optional<data::v1::Response> CapacityLimits::Check(uint64_t id,
                                                         const model::TableSchema* table,
-                                                        Bucket Share::*kind) {
+                                                        Bucket Share::*kind, bool is_tolerant) {
   const auto found = shares_.find(id);
   if (found == shares_.end()) return std::nullopt;
   Bucket& bucket = found->second.*kind;
   const bool provisioned = found->second.provisioned;
   Refill(bucket, provisioned);
-  if (bucket.rate == 0 || bucket.tokens.has_room()) return std::nullopt;
+  const double deep_debt =
+      kind == &Share::reads ? kTransactionReadUnitsMax : kDeepDebtSeconds * bucket.rate;
+  if (bucket.rate == 0 || bucket.tokens.balance() > (is_tolerant ? -deep_debt : 0))
+    return std::nullopt;
   bucket.demand += bucket.last_charge;
   std::string owner = "the table";
   std::string index;
@@ -83,40 +88,20 @@ void CapacityLimits::Charge(uint64_t id, Bucket Share::*kind, double units) {
   bucket.last_charge = units;
 }
 
-bool CapacityLimits::HasAdmitted(uint64_t table, absl::string_view attempt) const {
-  if (attempt.empty()) return false;
-  return std::any_of(admitted_.rbegin(), admitted_.rend(), [&](const Admitted& each) {
-    return each.table == table && each.attempt == attempt &&
-           WaiterElapsed(each.at, clock_.Now()) < kAdmissionLasts;
-  });
-}
-
-void CapacityLimits::Admit(uint64_t table, absl::string_view attempt) {
-  if (attempt.empty()) return;
-  if (admitted_.size() == kAdmittedAttemptsMax) admitted_.pop_front();
-  admitted_.push_back({table, std::string(attempt), clock_.Now()});
-}
-
 std::optional<data::v1::Response> CapacityLimits::CheckRead(uint64_t id,
                                                             const model::TableSchema* table,
-                                                            absl::string_view attempt) {
+                                                            bool is_admitted) {
   MutexLock lock(mutex_);
-  if (HasAdmitted(id, attempt)) return std::nullopt;
-  if (auto refusal = Check(id, table, &Share::reads)) return refusal;
-  Admit(id, attempt);
-  return std::nullopt;
+  return Check(id, table, &Share::reads, is_admitted);
 }
 
 std::optional<data::v1::Response> CapacityLimits::CheckWrite(const model::TableSchema& table,
-                                                             absl::string_view attempt) {
+                                                             bool is_step) {
   MutexLock lock(mutex_);
-  if (HasAdmitted(table.id, attempt)) return std::nullopt;
   for (const model::IndexSchema& index : table.global_indexes) {
-    if (auto refusal = Check(index.id, &table, &Share::writes)) return refusal;
+    if (auto refusal = Check(index.id, &table, &Share::writes, is_step)) return refusal;
   }
-  if (auto refusal = Check(table.id, &table, &Share::writes)) return refusal;
-  Admit(table.id, attempt);
-  return std::nullopt;
+  return Check(table.id, &table, &Share::writes, is_step);
 }
 
 void CapacityLimits::ChargeRead(uint64_t id, uint64_t bytes, double factor) {
@@ -146,6 +131,11 @@ std::map<uint64_t, CapacityLimits::Units> CapacityLimits::TakeDemand() {
   std::map<uint64_t, Units> demand;
   MutexLock lock(mutex_);
   for (auto& [id, share] : shares_) {
+    // A node in debt needs a larger share, or it would repay more slowly than the table's limit.
+    for (Bucket* const bucket : {&share.reads, &share.writes}) {
+      Refill(*bucket, share.provisioned);
+      bucket->demand += std::max(-bucket->tokens.balance(), 0.0);
+    }
     if (share.reads.demand == 0 && share.writes.demand == 0) continue;
     demand[id] = {std::exchange(share.reads.demand, 0), std::exchange(share.writes.demand, 0)};
   }

@@ -8,11 +8,8 @@
 
 #include <atomic>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
-#include <string>
-#include <utility>
 
 #include "common/async/token_bucket.h"
 #include "common/base/mutex.h"
@@ -38,17 +35,19 @@ class CapacityLimits {
 
   // Both return the refusal if there is no capacity. A write also needs that of the global indexes.
   // The refusal takes its names from `table`.
-  // All parts of one `attempt` of a transaction pass if its first does, as in a single partition.
+  // A read that `is_admitted` is the rest of a transaction. It passes unless the debt exceeds the
+  // one that a single transaction can cause, because any client can claim that.
   std::optional<data::v1::Response> CheckRead(uint64_t id,
                                               const model::TableSchema* table = nullptr,
-                                              absl::string_view attempt = {});
+                                              bool is_admitted = false);
+  // The home of a transaction judges it, so a write that `is_step` passes unless the debt is deep.
   std::optional<data::v1::Response> CheckWrite(const model::TableSchema& table,
-                                               absl::string_view attempt = {});
+                                               bool is_step = false);
   // `factor` is 0.5 for an eventually consistent read and 2 in a transaction.
   void ChargeRead(uint64_t id, uint64_t bytes, double factor);
   void ChargeWrite(const model::TableSchema& table, const data::v1::Capacity& units, double factor);
 
-  // Returns the units that were charged or refused since the last call, by id.
+  // Returns the units that were charged or refused since the last call, and those still owed.
   std::map<uint64_t, Units> TakeDemand();
 
  private:
@@ -64,17 +63,8 @@ class CapacityLimits {
     bool provisioned = false;
   };
 
-  struct Admitted {
-    uint64_t table = 0;
-    std::string attempt;
-    Instant at;
-  };
-
-  bool HasAdmitted(uint64_t table, absl::string_view attempt) const
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void Admit(uint64_t table, absl::string_view attempt) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::optional<data::v1::Response> Check(uint64_t id, const model::TableSchema* table,
-                                          Bucket Share::*kind)
+                                          Bucket Share::*kind, bool is_tolerant)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Charge(uint64_t id, Bucket Share::*kind, double units) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Refill(Bucket& bucket, bool provisioned) const;
@@ -83,8 +73,6 @@ class CapacityLimits {
   std::atomic<bool> is_active_ = false;
   Mutex mutex_;
   std::map<uint64_t, Share> shares_ ABSL_GUARDED_BY(mutex_);
-  // The newest attempts that have passed.
-  std::deque<Admitted> admitted_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace ringleader

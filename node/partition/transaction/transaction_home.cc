@@ -102,8 +102,11 @@ void TransactionHome::Execute(WaitingRequest waiting) {
   node::v1::TransactionStep prepare;
   for (const std::string& key : plan.keys) prepare.add_keys()->set_key(key);
   prepare.mutable_actions()->Swap(request.mutable_transact_write()->mutable_actions());
-  Start({std::move(waiting), std::move(transaction), plan.limits, digest, home, context_.Now(),
-         std::move(prepare)});
+  Running running{std::move(waiting), std::move(transaction), plan.limits, digest, home,
+                  context_.Now(),     std::move(prepare),     plan.tables};
+  if (auto refusal = CheckCapacity(running))
+    return context_.requests.AnswerWaiting(running.waiting, *std::move(refusal));
+  Start(std::move(running));
 }
 
 bool TransactionHome::AnswerFromReceipt(WaitingRequest& waiting, const std::string& transaction,
@@ -253,10 +256,32 @@ void TransactionHome::Prepared(const std::string& attempt) {
     running.response = StatusResponse(fits);
   } else if (!context_.requests.TakesWrites()) {
     running.response = context_.requests.NoWrites();
+  } else if (auto refusal = CheckCapacity(running)) {
+    running.response = *std::move(refusal);
   } else {
+    ChargeCapacity(running);
     return Commit(running);
   }
   Abort(running, locked, unlocked);
+}
+
+// It runs again before the commit, because concurrent transactions all pass at their start.
+std::optional<data::v1::Response> TransactionHome::CheckCapacity(const Running& running) const {
+  for (int place = 0; place < running.prepare.actions_size(); ++place) {
+    CapacityLimits* const capacity = context_.CapacityOf(running.prepare.actions(place));
+    if (capacity == nullptr) continue;
+    if (auto refusal = capacity->CheckWrite(running.tables[place]->schema)) return refusal;
+  }
+  return std::nullopt;
+}
+
+// If each participant charged its part, refused attempts would use up the capacity of the others.
+void TransactionHome::ChargeCapacity(const Running& running) const {
+  for (int place = 0; place < running.response.results_size(); ++place) {
+    if (CapacityLimits* const capacity = context_.CapacityOf(running.prepare.actions(place)))
+      capacity->ChargeWrite(running.tables[place]->schema,
+                            running.response.results(place).capacity(), 2);
+  }
 }
 
 void TransactionHome::Commit(Running& running) {
@@ -382,6 +407,7 @@ void TransactionHome::Conclude(const std::string& attempt) {
     return Start(std::move(running));
   }
   attempts_.erase(running.transaction);
+  if (running.response.error() == data::v1::ERROR_TRANSACTION_CANCELED) ChargeCapacity(running);
   if (DecidesTransaction(running.response.error())) {
     CountTransaction(context_, running.response);
     leader_.dispatch(std::move(running.waiting), Unchanging(std::move(running.response)), 0);

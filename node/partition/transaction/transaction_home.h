@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -52,7 +53,8 @@ class TransactionHome {
     std::optional<uint64_t> digest;  // only with a request token
     model::Token home = 0;
     Instant began = {};
-    node::v1::TransactionStep prepare = {};     // of all actions
+    node::v1::TransactionStep prepare = {};                     // of all actions
+    std::vector<std::shared_ptr<const TableInfo>> tables = {};  // of those actions
     std::map<std::string, int> contended = {};  // the places of the keys that attempts found locked
     // The rest belongs to the current attempt.
     size_t awaited = 0;         // how many contended keys it has asked for
@@ -71,6 +73,9 @@ class TransactionHome {
   void PrepareNext(const std::string& attempt);
   void Prepared(const std::string& attempt);
   bool TakeContendedKeys(Running& running) const;
+  // Returns the refusal if a table or an index has no capacity on this node.
+  std::optional<data::v1::Response> CheckCapacity(const Running& running) const;
+  void ChargeCapacity(const Running& running) const;
   void Commit(Running& running);
   void Committed(const std::string& attempt, const data::v1::Response& logged);
   bool MayAnswerAtCommitPoint(const Running& running) const;

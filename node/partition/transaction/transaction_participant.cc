@@ -89,8 +89,7 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
   CapacityLimits* const capacity = context_.CapacityOf(action);
   std::optional<data::v1::Request> measured;
   if (capacity != nullptr) {
-    const absl::string_view attempt = step == nullptr ? absl::string_view() : step->attempt();
-    if (auto refusal = capacity->CheckWrite(table.schema, attempt)) {
+    if (auto refusal = capacity->CheckWrite(table.schema, /*is_step=*/step != nullptr)) {
       evaluated.rejection = Rejection(*std::move(refusal), Evaluation::Kind::kRefused);
       return absl::OkStatus();
     }
@@ -166,9 +165,6 @@ absl::StatusOr<TransactionParticipant::Evaluated> TransactionParticipant::Evalua
       return evaluated;
     }
   }
-  // All actions pass the check first. Otherwise the first could use up what the last one needs.
-  for (const auto& [table, units] : evaluated.charges)
-    context_.place.capacity->ChargeWrite(*table, units, 2);
   const auto failed = [](const data::v1::Response& result) {
     return result.error() != data::v1::ERROR_NONE;
   };
@@ -235,7 +231,13 @@ bool TransactionParticipant::ExecuteActions(WaitingRequest& waiting, const Actio
     Fail(waiting, evaluated.status());
     return true;
   }
+  // Only a final evaluation is charged. Otherwise the next would be refused for this one's debt.
+  const auto charge = [&] {
+    for (const auto& [table, units] : evaluated->charges)
+      context_.place.capacity->ChargeWrite(*table, units, 2);
+  };
   if (evaluated->rejection.has_value()) {
+    if (evaluated->rejection->response.error() == data::v1::ERROR_TRANSACTION_CANCELED) charge();
     CountTransaction(context_, evaluated->rejection->response);
     leader_.dispatch(std::move(waiting), *std::move(evaluated->rejection), evaluated->seen_batch);
     return true;
@@ -245,6 +247,7 @@ bool TransactionParticipant::ExecuteActions(WaitingRequest& waiting, const Actio
     bytes += Writes(action) ? action.MutationBytes() : 0;
   if (bytes > kMutationBytesMax) return false;
   if (!PassGate(waiting, *evaluated)) return true;
+  charge();
   ReleaseReservations(actions, *evaluated);
   Evaluation whole{.response = std::move(success.has_value() ? *success : evaluated->response)};
   for (Evaluation& action : evaluated->actions) {

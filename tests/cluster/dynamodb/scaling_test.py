@@ -1,6 +1,7 @@
 """Protects streams, indexes and backups across splits, and --enforce-throughput, through boto3."""
 
 import concurrent.futures
+import contextlib
 import itertools
 import json
 import threading
@@ -103,11 +104,40 @@ class ThroughputTest(unittest.TestCase):
                                                                    "MaxReadRequestUnits": 100})
             keys = [strings(id=str(number)) for number in range(100)]
             for _ in range(3):
-                time.sleep(5)
+                time.sleep(7)  # Even a node with a third of the limit has then repaid the last one.
                 db.transact_write_items(TransactItems=[{"Put": {"TableName": table, "Item": key}} for key in keys])
                 answer = db.transact_get_items(TransactItems=[{"Get": {"TableName": table, "Key": key}}
                                                               for key in keys])
                 self.assertEqual([each["Item"] for each in answer["Responses"]], keys)
+
+    def test_refused_transactions_do_not_use_up_the_capacity(self) -> None:
+        """Each costs 200 units, so one in two seconds may pass."""
+        cluster = GatewayCluster(coordinators=1)
+        cluster.commands["coordinator-0"].append("--enforce-throughput")
+        with cluster:
+            db = client(cluster)
+            table = cluster.create_table("id", OnDemandThroughput={"MaxWriteRequestUnits": 100,
+                                                                   "MaxReadRequestUnits": 100})
+
+            def attempts_for_successes(action: str) -> tuple[int, float]:
+                operation = db.transact_write_items if action == "Put" else db.transact_get_items
+                field = "Item" if action == "Put" else "Key"
+                attempts, successes, began = 0, 0, time.monotonic()
+                while successes < 10 and attempts < 600:
+                    attempts += 1
+                    with contextlib.suppress(db.exceptions.TransactionCanceledException):
+                        operation(TransactItems=[
+                            {action: {"TableName": table, field: strings(id=f"{action}-{attempts}-{number}")}}
+                            for number in range(100)])
+                        successes += 1
+                    time.sleep(0.2)
+                return attempts, time.monotonic() - began
+
+            time.sleep(3)  # The nodes get their shares.
+            with concurrent.futures.ThreadPoolExecutor(2) as pool:
+                for attempts, seconds in pool.map(attempts_for_successes, ["Put", "Get"]):
+                    self.assertLess(attempts, 160)
+                    self.assertGreater(seconds, 9)
 
     def test_capacity_is_enforced_with_the_errors_of_dynamodb(self) -> None:
         cluster = GatewayCluster(coordinators=1)

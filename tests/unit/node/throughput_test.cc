@@ -48,29 +48,23 @@ TEST_F(ThroughputTest, AdmittedUnitsStayWithinRateBurstAndDebt) {
   EXPECT_GT(limits_.TakeDemand()[1].reads, 31'000);
 }
 
-TEST_F(ThroughputTest, TheFirstPartOfATransactionDoesNotThrottleItsOthers) {
-  model::TableSchema table;
-  table.id = 1;
-  Share(1, 0, 100, /*provisioned=*/false);
-  data::v1::Capacity part;
-  part.set_table_units(25);
-  for (int partition = 0; partition < 4; ++partition) {
-    ASSERT_FALSE(limits_.CheckWrite(table, "first").has_value());
-    limits_.ChargeWrite(table, part, 2);
-  }
-  EXPECT_TRUE(limits_.CheckWrite(table, "second").has_value());
-  EXPECT_TRUE(limits_.CheckWrite(table).has_value());
+TEST_F(ThroughputTest, AdmittedReadsCauseNoMoreDebtThanOneTransaction) {
+  Share(1, 10, 0, /*provisioned=*/false);
+  int units = 0;
+  for (; units < 10'000 && !limits_.CheckRead(1, nullptr, /*is_admitted=*/true).has_value();
+       ++units)
+    limits_.ChargeRead(1, 1, 1);
+  EXPECT_NEAR(units, 2258, 2);
 }
 
-TEST_F(ThroughputTest, TheFirstPartOfAReadAdmitsItsOthersForAMoment) {
-  Share(1, 10, 0, /*provisioned=*/false);
-  for (int partition = 0; partition < 4; ++partition) {
-    ASSERT_FALSE(limits_.CheckRead(1, nullptr, "first").has_value());
-    limits_.ChargeRead(1, 100'000, 2);
-  }
-  EXPECT_TRUE(limits_.CheckRead(1, nullptr, "second").has_value());
-  simulation_.RunFor(std::chrono::seconds(3));
-  EXPECT_TRUE(limits_.CheckRead(1, nullptr, "first").has_value());
+TEST_F(ThroughputTest, ADebtCountsAsDemandUntilItIsRepaid) {
+  Share(1, 100, 0, /*provisioned=*/false);
+  limits_.ChargeRead(1, 300 * 4096, 1);
+  limits_.TakeDemand();
+  simulation_.RunFor(std::chrono::seconds(1));
+  EXPECT_NEAR(limits_.TakeDemand()[1].reads, 100, 2);
+  simulation_.RunFor(std::chrono::seconds(2));
+  EXPECT_TRUE(limits_.TakeDemand().empty());
 }
 
 TEST_F(ThroughputTest, AGlobalIndexWithoutCapacityThrottlesItsTable) {
