@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 import redis  # type: ignore[import]
-from applications import WAIT_S, Application, Read, put, reads_of
+from applications import WAIT_S, Application, put, reads_of
 from cluster import ROOT, Cluster, await_true
 from gateway_process import Gateway, aws_client, create_table
 from monitoring.metrics_test import Prometheus
@@ -42,13 +42,13 @@ class HotTableTest(unittest.TestCase):
 
     def hit_in_workers(self) -> None:
         url = f"http://127.0.0.1:{self.gateway.dynamodb_port}"
-        hot, warm = reads_of("hot")[0], reads_of("warm")[0]
-        reads: list[Read] = ([hot] * (HOT_READS // WARM_READS) + [warm]) * WARM_READS
         workers = [self.enterContext(Application("python", url, coordinators=self.cluster.coordinators))
                    for _ in range(3)]
-        for read in reads:
-            for worker in workers:
-                worker.await_hit(read)
+        # Hits that an agent collects together are divided among the tables by a sample, so the tables take turns.
+        for table, reads in (("warm", WARM_READS), ("hot", HOT_READS)):
+            for worker in workers * reads:
+                worker.await_hit(reads_of(table)[0])
+            self.await_count(f'cache_hits_total{{table="{table}",cache="application"}}', 2.7 * reads, 3.3 * reads)
 
     def test_the_dashboard_ranks_the_tables_by_all_their_reads(self) -> None:
         for table in ("hot", "warm", "plain"):
@@ -61,9 +61,6 @@ class HotTableTest(unittest.TestCase):
         for _ in range(200):
             database.get("a")
 
-        # Above 28 hits in 50 ms, the division among the tables is an estimate.
-        self.await_count('cache_hits_total{table="hot",cache="application"}', 2.7 * HOT_READS, 3.3 * HOT_READS)
-        self.await_count('cache_hits_total{table="warm",cache="application"}', 1.5 * WARM_READS, 4.5 * WARM_READS)
         self.await_count('cache_hits_total{table="plain",cache="gateway"}', 1, 49)
         self.await_count('cache_hits_total{table="redis/0",cache="gateway"}', 1, 200)
         for table, reads in (("plain", 50), ("redis/0", 200)):
