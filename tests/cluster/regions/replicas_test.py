@@ -237,6 +237,7 @@ class ReplicasTest(unittest.TestCase):
         east = self.east
         north = Region("north", Cluster(nodes=2, replicas=1, partitions=4))
         self.enterContext(north.cluster)
+        north.cluster.await_even(2, 4)  # The first node to register begins with every partition.
         introduce(east, north)
         east.add_replica("orders", north)
         north.put("orders", "before")
