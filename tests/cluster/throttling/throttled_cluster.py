@@ -44,8 +44,12 @@ class ThrottledCluster(GatewayCluster):
                    lambda: self.error_of(operation, **request), every=0.05)
 
     def use_up_writes(self, table: str, error: str = EXCEEDED) -> None:
+        """Each put differs, because an equal item costs an index nothing, and the first may precede the limit."""
         for key in KEYS:
-            self.repeat_until(error, "PutItem", TableName=table, Item=large(key))
+            def put() -> str:
+                return self.error_of("PutItem", TableName=table, Item=large(key) | strings(put=str(uuid.uuid4())))
+
+            await_true(120, lambda: put() == error, put, every=0.05)
 
     def use_up_reads(self, table: str) -> None:
         for key in KEYS:
