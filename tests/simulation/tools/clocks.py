@@ -8,8 +8,9 @@ import re
 import subprocess
 import sys
 
-# Rates from 0.15 to 1.85; or rates within the bound, and clocks that gain up to 10 s at once.
-BEYOND = {"rates": ["--clock-spread", "0.85"], "steps": ["--clock-step", "10"]}
+# Rates from 0.15 to 1.85; or rates within the bound, and clocks that gain up to 4 s at once.
+# A node takes a longer step for a suspension, and then does not lead until it is checked.
+BEYOND = {"rates": ["--clock-spread", "0.85"], "steps": ["--clock-step", "4"]}
 SEEN = {"a stale read": "not linearizable", "a grant that is not over": "the gate: "}
 
 
