@@ -167,8 +167,11 @@ class FaultsTest(unittest.TestCase):
         with GatewayCluster(coordinators=1, partitions=1, coordinator_options=("--cache-bytes", "0")) as cluster:
             table = cluster.create_table("id", "at", LocalSecondaryIndexes=[index("local", "id", "by")],
                                          GlobalSecondaryIndexes=[index("global", "by")])
-            for name in ("node-0", "node-1"):
-                cluster.kill(name)
+            cluster.kill("node-0")
+            # These writes need the last node, which thereby learns that the table's creation is committed.
+            for at in "bc":
+                await_true(120, lambda: read("PutItem", {}, Item=strings(id="b", at=at)) == 200, str)
+            cluster.kill("node-1")
             caching, key = {"x-ringleader-cluster": "?"}, {"Key": strings(id="a", at="a")}
             await_true(120, lambda: read("GetItem", {}, **key, ConsistentRead=True) == 503, str)
             self.assertEqual([read("GetItem", {}, **key), read("Scan", caching, IndexName="global")], [200, 200])
