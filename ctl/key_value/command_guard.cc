@@ -13,6 +13,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "absl/strings/string_view.h"
 #include "ctl/key_value/descendants.h"
 
 namespace ringleader::ctl {

@@ -19,6 +19,7 @@
 #include "jobs/formats/scratch_file.h"
 #include "jobs/snapshot/page_merger.h"
 #include "model/item_codec.h"
+#include "model/token.h"
 #include "redis/dump/rdb_values.h"
 #include "redis/items/item_format.h"
 

@@ -35,7 +35,7 @@ class Caller:
     def __init__(self, port: int, watch: Timer) -> None:
         self.connection, self.watch = http.client.HTTPConnection("127.0.0.1", port, timeout=60), watch
 
-    def __call__(self, row: str, is_timed: bool = True, **request: Any) -> Any:
+    def __call__(self, row: str, is_timed: bool = True, /, **request: Any) -> Any:
         """Calls the operation that the row's first word names."""
         operation, body = row.split(",")[0], json.dumps(request).encode()
         headers = call_headers(operation)

@@ -191,6 +191,6 @@ def compare_with_extenddb(arguments: argparse.Namespace) -> None:
             for callers in CALLERS:
                 rounds = [[rate(store, operation, requests[operation], callers, arguments.seconds) for store in stores]
                           for _ in range(arguments.rounds)]
-                ours, theirs = map(statistics.median, zip(*rounds))
+                ours, theirs = (statistics.median(each[side] for each in rounds) for side in range(2))
                 print(f"{operation}, {callers} at a time: Ringleader {ours:.0f}/s, ExtendDB {theirs:.0f}/s, ratio "
                       f"{ours / theirs:.1f} (rounds: {', '.join(f'{a / b:.1f}' for a, b in rounds)})", flush=True)

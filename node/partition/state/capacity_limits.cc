@@ -18,7 +18,7 @@ constexpr double kCapacityRetryMaxMs = 1000;
 // A node repays slowly until its share has followed its debt, so a minute is not yet deep.
 constexpr double kDeepDebtSeconds = 60;
 // A read transaction has up to 4 MiB in 100 items, and each unit counts twice.
-constexpr double kTransactionReadUnitsMax = 2 * ((4 << 20) / kReadUnitBytes + 100);
+constexpr double kTransactionReadUnitsMax = 2 * (double{4 << 20} / kReadUnitBytes + 100);
 
 }  // namespace
 

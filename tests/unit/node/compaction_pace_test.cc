@@ -83,7 +83,8 @@ class LevelsOnADisk {
       return true;
     }
     const size_t range = next_[level]++ % kRanges;
-    const double below = level + 1 == kDeepest ? (1 << 30) / kRanges : bytes_[level + 1][range];
+    const double below =
+        level + 1 == kDeepest ? double{1 << 30} / kRanges : bytes_[level + 1][range];
     left_ = bytes_[level][range] == 0 ? 0 : bytes_[level][range] + below;
     finish_ = [=, this] { bytes_[level + 1][range] += std::exchange(bytes_[level][range], 0); };
     return true;
