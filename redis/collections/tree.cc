@@ -82,8 +82,11 @@ Page SealPage(const Page& page, Random& random, PageChanges& changes) {
 
 size_t ChangedBytesBelow(const Child& child) {
   if (child.changed == nullptr) return 0;
-  size_t bytes = child.changed->height == 0 ? child.bytes : 0;
-  for (const Child& below : child.changed->children) bytes += ChangedBytesBelow(below);
+  // Covers a page's record in a commit, and its place in its parent.
+  constexpr size_t kPageOverheadBytes = 192;
+  size_t bytes = kPageOverheadBytes + (child.changed->height == 0 ? child.bytes : 0);
+  for (const Child& below : child.changed->children)
+    bytes += below.bound.size() + ChangedBytesBelow(below);
   return bytes;
 }
 

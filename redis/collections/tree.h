@@ -54,7 +54,7 @@ class Tree {
   const PageSpace& space() const { return space_; }
   size_t size() const { return root_.count; }
   size_t bytes() const { return root_.bytes; }
-  // Returns the bytes of the entries in the pages that a commit would write.
+  // Estimates the bytes that the changed pages take in a commit.
   size_t ChangedBytes() const;
   bool is_one_page() const { return root_.changed == nullptr || root_.changed->height == 0; }
 

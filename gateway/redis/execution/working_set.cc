@@ -13,7 +13,7 @@ namespace ringleader::redis {
 namespace {
 
 constexpr size_t kWorkingSetKeysMax = 100'000;
-// A commit has no room for changed pages with more entries than this.
+// A commit has no room for more changed pages than this, of all its collections together.
 constexpr size_t kChangedInPlaceBytesMax = 10 << 20;
 // One read of pages stays well below the nodes' limits.
 constexpr size_t kPageReadBytesMax = 4 << 20;
@@ -317,21 +317,41 @@ absl::Status WorkingSet::CheckSize(size_t more_bytes) {
   return absl::OkStatus();
 }
 
-// Moves each collection with too many changed pages into a new space, which can be staged.
+// Moves collections into new spaces, which can be staged, until the other changed pages fit into
+// the commit. It begins with those of which the largest share has changed.
 absl::Status WorkingSet::RebuildScattered() {
+  struct Changed {
+    const Key* key;
+    size_t bytes;
+    double share;
+  };
+  std::vector<Changed> collections;
+  size_t bytes_in_place = 0;
   for (const auto& [key, slot] : keyspace_.slots()) {
     if (!slot.is_changed || !slot.value.has_value() || slot.value->space().generation == 0)
       continue;
     size_t bytes = 0;
     for (const Tree& tree : slot.value->trees()) bytes += tree.ChangedBytes();
-    if (bytes <= kChangedInPlaceBytesMax) continue;
-    if (slot.value->bytes() > WorkingSetBytesMax() / 2)
-      continue;  // the nodes decide whether it fits
-    RETURN_IF_ERROR(CheckSize(slot.value->bytes()));
-    Value copy = slot.value->Duplicate();
+    bytes_in_place += bytes;
+    collections.push_back(
+        {&key, bytes, static_cast<double>(bytes) / static_cast<double>(slot.value->bytes() + 1)});
+  }
+  if (bytes_in_place <= kChangedInPlaceBytesMax) return absl::OkStatus();
+  std::ranges::stable_sort(collections, std::greater(), &Changed::share);
+  for (const Changed& changed : collections) {
+    Value& value = *keyspace_.SlotOf(*changed.key).value;
+    // Without room for a copy, the nodes decide whether the commit fits.
+    if (value.bytes() > WorkingSetBytesMax() / 2 ||
+        keyspace_.charged_bytes() + value.bytes() > WorkingSetBytesMax()) {
+      continue;
+    }
+    RETURN_IF_ERROR(CheckSize(value.bytes()));
+    Value copy = value.Duplicate();
     if (keyspace_.has_missing()) break;
     keyspace_.Charge(copy.bytes());
-    keyspace_.SlotOf(key).value = std::move(copy);
+    value = std::move(copy);
+    bytes_in_place -= changed.bytes;
+    if (bytes_in_place <= kChangedInPlaceBytesMax) break;
   }
   return absl::OkStatus();
 }

@@ -95,3 +95,19 @@ class LargeKeysTest(RedisTest):
         for at in range(0, 600, 50):
             client.mset({b"%60000d" % number: 1 for number in range(at, at + 50)})
         self.assertEqual((client.unlink(*client.keys()), client.dbsize()), (600, 0))
+
+    def test_a_sorted_set_grows_by_long_members_with_a_common_prefix(self) -> None:
+        client, members = self.client(1, db=5), [b"%0520d" % number for number in range(9200)]
+        client.zadd("long", dict.fromkeys(members[:300], 0))
+        self.assertEqual(client.zadd("long", dict.fromkeys(members[300:], 0)), 8900)
+        self.assertTrue(self.client(0, db=5).zrange("long", 0, -1) == members)
+
+    def test_collections_whose_changes_fit_a_commit_only_singly_grow_in_one_transaction(self) -> None:
+        client, members = self.client(1, db=6), [b"%040d" % number for number in range(30_000)]
+        keys, together = "abcd", client.pipeline()
+        for key in keys:
+            client.zadd(key, dict.fromkeys(members[:300], 0))
+            together.zadd(key, dict.fromkeys(members[300:], 0))
+        self.assertEqual(together.execute(), [29_700] * len(keys))
+        for key in keys:
+            self.assertTrue(self.client(0, db=6).zrange(key, 0, -1) == members, key)

@@ -127,5 +127,24 @@ TEST(RedisTree, AChangeAmongManyEntriesTouchesOnePath) {
   EXPECT_EQ(stored.touched, 2);
 }
 
+TEST(RedisTree, SmallLeavesMakeAChangeRewriteFewerEntries) {
+  StoredTree stored;
+  stored.Run([](Tree& tree) {
+    for (int number = 0; number < 20'000; ++number) tree.Put({absl::StrCat(number), "value"});
+  });
+  const auto bytes_of_leaf_after_put = [&stored](bool prefers_small) {
+    size_t bytes = 0;
+    stored.Run([&](Tree& tree) {
+      if (prefers_small) tree.PreferSmallLeaves();
+      tree.Put({"12345", "other"});
+      bytes = tree.BytesOfLeaf("12345");
+    });
+    return bytes;
+  };
+  EXPECT_GT(bytes_of_leaf_after_put(false), kSmallLeafBytesMax);
+  EXPECT_LE(bytes_of_leaf_after_put(true), kSmallLeafBytesMax);
+  EXPECT_EQ(stored.Contents(&Entry::key).size(), 20'000);
+}
+
 }  // namespace
 }  // namespace ringleader::redis
