@@ -26,9 +26,12 @@ class RequestStages {
   Duration total() const { return std::chrono::microseconds(total_us_); }
 
   // The leader syncs its log while its followers do, so the disk's part of a commit is an estimate:
-  // a write waits for the sync that is under way, and then for its own.
+  // a write waits for the sync that is under way, and then for its own. A node that has just
+  // started or was idle has no estimate. Its commits still show a wait for the disk, without which
+  // client::QueueingIn would count all of a sole voter's commit as queueing.
   void WriteTo(data::v1::Timing& timing, Duration sync_time) const {
-    const uint32_t sync_us = std::min(spent_us_[kCommit], client::TimingMicros(2 * sync_time));
+    const uint32_t estimate_us = std::max(uint32_t{1}, client::TimingMicros(2 * sync_time));
+    const uint32_t sync_us = std::min(spent_us_[kCommit], estimate_us);
     timing.set_queue_us(spent_us_[kQueue]);
     timing.set_lease_us(spent_us_[kLease]);
     timing.set_lock_us(spent_us_[kLock]);
