@@ -20,7 +20,7 @@ import traceback
 import unittest
 import urllib.error
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.environ.get("RINGLEADER_TEST_BIN") or os.path.join(ROOT, "build", "bin")
@@ -321,6 +321,19 @@ class Cluster:
             if row["leader"] != "-":
                 counts[int(row["leader"])] = counts.get(int(row["leader"]), 0) + 1
         return counts
+
+    def lead(self, name: str, partitions: Container[str] | None = None, seconds: float = 120) -> None:
+        """Makes the node lead the partitions with these ids, or all of them."""
+        node = str(self.node_id(name))
+
+        def leads() -> bool:
+            others = [row["partition"] for row in self.partitions()
+                      if row["leader"] != node and (partitions is None or row["partition"] in partitions)]
+            for partition in others:
+                self.ringctl("partition", "transfer", partition, "--to", node, check=False)
+            return not others
+
+        await_true(seconds, leads, self.partitions, every=0.05)
 
     def is_settled(self):
         """Every partition has its replicas, all of them voters, and none moves."""

@@ -195,15 +195,7 @@ class ClusterTest(unittest.TestCase):
             cluster.write(100)
             answers = []
             for name in NODES[:2]:
-                node = str(cluster.node_id(name))
-
-                def leads_all():
-                    others = [row["partition"] for row in cluster.partitions() if row["leader"] != node]
-                    for partition in others:
-                        cluster.ringctl("partition", "transfer", partition, "--to", node, check=False)
-                    return not others
-
-                await_true(WAIT_S, leads_all, cluster.partitions)
+                cluster.lead(name, seconds=WAIT_S)
                 answers.append(cluster.read())
             self.assertEqual(*answers)
             cluster.write(10)

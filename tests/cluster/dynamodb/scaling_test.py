@@ -13,6 +13,7 @@ from botocore.exceptions import ClientError
 from backups_test import await_backup, items_of
 from endpoint import GatewayCluster, await_true, definitions, index, key_schema, strings
 from sdk import await_stream, client, shard_records, streaming
+from throttled_cluster import ThrottledCluster
 
 KEYS = 16
 
@@ -140,9 +141,7 @@ class ThroughputTest(unittest.TestCase):
                     self.assertGreater(seconds, 9)
 
     def test_capacity_is_enforced_with_the_errors_of_dynamodb(self) -> None:
-        cluster = GatewayCluster(coordinators=1)
-        cluster.commands["coordinator-0"].append("--enforce-throughput")
-        with cluster:
+        with ThrottledCluster(partitions=4) as cluster:
             db = client(cluster)
             cluster.call("CreateTable", TableName="provisioned", KeySchema=key_schema("id"),
                          AttributeDefinitions=definitions("id"),
@@ -161,13 +160,9 @@ class ThroughputTest(unittest.TestCase):
 
             for table, code in (("provisioned", "ProvisionedThroughputExceededException"),
                                 (capped, "ThrottlingException")):
-                await_true(120, lambda: error_of_put(table) == code, lambda: error_of_put(table))
-            # Each node has its own balance. The first of these items puts it in debt if the leader has moved.
-            for _ in range(4):
-                imported = cluster.ringctl("--timeout-ms", "3000", "import", "provisioned", "-", check=False,
-                                           stdin=json.dumps({"id": "a", "text": "x" * 350_000}))
-                if imported.returncode != 0:
-                    break
+                cluster.refuse_on_each_node(lambda: error_of_put(table), code)
+            imported = cluster.ringctl("--timeout-ms", "3000", "import", "provisioned", "-", check=False,
+                                       stdin=json.dumps({"id": "a", "text": "x" * 350_000}))
             self.assertRegex(imported.stderr, r"ringctl: (throttled|unknown.outcome): 0 items written.*capacity")
             self.assertEqual([error_of_put(unlimited) for _ in range(5)], [""] * 5)
             self.check_throttled_transactions(db, unlimited, {"provisioned": "ProvisionedThroughputExceeded",

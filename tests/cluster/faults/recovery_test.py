@@ -295,14 +295,7 @@ class RecoveryTest(unittest.TestCase):
 
     def await_copy_on(self, cluster, name, count):
         """Makes `name` lead every partition, so that it has applied all items."""
-        node = str(cluster.node_id(name))
-        for row in cluster.partitions():
-
-            def leads(partition=row["partition"]):
-                cluster.ringctl("partition", "transfer", partition, "--to", node, check=False)
-                return any(one["partition"] == partition and one["leader"] == node for one in cluster.partitions())
-
-            await_true(60, leads, lambda: str(cluster.partitions()))
+        cluster.lead(name)
         self.assertEqual(len(cluster.exported("things")), count)
 
     def progress_commands(self, cluster):

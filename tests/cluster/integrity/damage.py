@@ -61,11 +61,6 @@ class KnownCluster(Cluster):
     def await_output(self, text: str, *words: str) -> None:
         await_true(180, lambda: text in self.output(*words), lambda: self.output(*words))
 
-    def lead(self, name: str) -> None:
-        node = str(self.node_id(name))
-        await_true(120, lambda: self.output("partition", "transfer", "1", "--to", node)
-                   and self.partitions()[0]["leader"] == node, self.health)
-
     def files(self, name: str, pattern: str) -> list[Path]:
         return sorted(path for path in Path(self.directory, name).glob(pattern) if path.is_file())
 

@@ -1,5 +1,6 @@
 """Protects acknowledged writes from a log that has lost its end."""
 
+import json
 import unittest
 from pathlib import Path
 
@@ -35,6 +36,12 @@ def shorten_one_of_a_majority(cluster, leader="node-0"):
     cut()
 
 
+def serves(cluster, key):
+    """Unlike a scan, a get adds no log entry. A fork goes unnoticed if the new history outgrows the old in its term."""
+    result = cluster.ringctl("--timeout-ms", "3000", "get", "things", json.dumps({"id": key}), check=False)
+    return result.returncode == 0
+
+
 class ShortLogTest(unittest.TestCase):
     def test_the_partition_waits_for_the_whole_log(self):
         with KnownCluster() as cluster:
@@ -66,12 +73,13 @@ class ShortLogTest(unittest.TestCase):
             for _ in range(elections):
                 cluster.kill_all(["node-1", "node-2"])
                 cluster.start_all(["node-1", "node-2"])
-                await_true(120, cluster.scan, cluster.health)
+                await_true(120, lambda: serves(cluster, "item-0"), cluster.health)
             cluster.start("node-0")
             correct = cluster.node_id("node-0")
             alarm = f"forked. Node {correct} holds"
-            await_true(180, lambda: alarm in cluster.health() or cluster.scan() == cluster.items, cluster.health)
+            await_true(180, lambda: alarm in cluster.health() or serves(cluster, "item-299"), cluster.health)
             if alarm not in cluster.health():
+                cluster.await_items()
                 return False
             self.assertIn("--keep-node", cluster.ringctl("recover", "--yes", check=False).stderr)
             self.assertIn("cannot stop", cluster.output("node", "stop-check", str(correct)))

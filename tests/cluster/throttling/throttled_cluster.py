@@ -1,13 +1,15 @@
 """A cluster with --enforce-throughput, and tables whose capacity a test uses up."""
 
 import uuid
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from endpoint import ApiError, GatewayCluster, Json, await_true, definitions, key_schema, strings
 
 AMPLE = 40_000
 EXCEEDED = "ProvisionedThroughputExceededException"
-# Each node has its own balance of a table's capacity. These keys reach every node.
+# These keys spread over the partitions, so some share a node with another key of a request and some do not.
 KEYS = [f"key-{number}" for number in range(16)]
 
 
@@ -45,17 +47,30 @@ class ThrottledCluster(GatewayCluster):
 
     def use_up_writes(self, table: str, error: str = EXCEEDED) -> None:
         """Each put differs, because an equal item costs an index nothing, and the first may precede the limit."""
-        for key in KEYS:
-            def put() -> str:
-                return self.error_of("PutItem", TableName=table, Item=large(key) | strings(put=str(uuid.uuid4())))
+        def put() -> str:
+            return self.error_of("PutItem", TableName=table, Item=large(KEYS[0]) | strings(put=str(uuid.uuid4())))
 
-            await_true(120, lambda: put() == error, put, every=0.05)
+        self.refuse_on_each_node(put, error)
 
     def use_up_reads(self, table: str) -> None:
-        for key in KEYS:
-            self.call("PutItem", TableName=table, Item=large(key))
-            self.repeat_until("TransactionCanceledException", "TransactGetItems",
-                              TransactItems=[{"Get": {"TableName": table, "Key": strings(id=key)}}])
+        self.call("PutItem", TableName=table, Item=large(KEYS[0]))
+        reads = [{"Get": {"TableName": table, "Key": strings(id=KEYS[0])}}]
+        self.refuse_on_each_node(lambda: self.error_of("TransactGetItems", TransactItems=reads),
+                                 "TransactionCanceledException")
+
+    def refuse_on_each_node(self, request: Callable[[], str], error: str) -> None:
+        """Repeats the request until each node has refused it as the leader, and then spreads the leaders evenly.
+
+        Each node has its own balance of a table's capacity, and the balancer may move a leader at any time."""
+        def is_refused_by(name: str) -> bool:
+            self.lead(name)
+            return request() == error and {row["leader"] for row in self.partitions()} == {str(self.node_id(name))}
+
+        for name in self.node_addresses:
+            await_true(120, partial(is_refused_by, name), request, every=0.05)
+        partitions = [row["partition"] for row in self.partitions()]
+        for number, name in enumerate(self.node_addresses):
+            self.lead(name, partitions[number::len(self.node_addresses)])
 
     def items(self, table: str, **more: Any) -> dict[str, Json]:
         """Returns the items by their ids."""
