@@ -71,10 +71,14 @@ class Answers(OpenScenario):
             expected = ordered(self.post(*read))
             for _ in range(4):
                 self.assertEqual(ordered(application.ask("call", *read)), expected, f"SEED={SEED} {read}")
+        # Some seeds draw no read that fails.
+        failing = ("GetItem", {"TableName": "absent", "Key": KEYS[0]})
+        for _ in range(4):
+            self.assertEqual(application.ask("call", *failing), "ResourceNotFoundException")
         counts = application.statistics
         self.assertGreaterEqual(counts["hits"], 200)
         self.assertEqual(sum(counts["reasons"].values()), counts["misses"] + counts["bypassed"])
-        self.assertLessEqual({"first_read", "invalidated", "error"}, set(counts["reasons"]))
+        self.assertLessEqual({"first_read", "invalidated", "error"}, set(counts["reasons"]), f"SEED={SEED}")
 
     def test_concurrent_calls_get_their_own_items(self) -> None:
         application, reads = self.start(), self.fill(100)
