@@ -219,7 +219,9 @@ TEST_F(DeletedKeysTest, AThirdOfARangeIsCompactedAfterTheDeletesEndOrOnATightDis
 }
 
 TEST_F(DeletedKeysTest, ACopyLosesOnlyTheFilesOfAForeignRange) {
-  constexpr uint64_t kItems = 24'000;
+  // The threads decide where files end. Each of two levels may keep a file of 2 MiB at both ends of
+  // the foreign range, so that range must be much larger than four files.
+  constexpr uint64_t kItems = 36'000;
   for (uint64_t i = 0; i < kItems; ++i) {
     Put(ItemKey(1, i * 7919 % kItems), 1000);
     if (i % 60 == 0) CHECK_OK(Write(*store_, store_->state().applied.last.index + 1));
