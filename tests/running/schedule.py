@@ -129,19 +129,26 @@ class Schedule:
             self.is_building = False
             self.changed.notify_all()
 
-    def may_start(self, job: Job) -> bool:
-        if self.is_too_late(job) or not self.has_spare_processors(job.turn):
-            return False
+    def is_ready(self, job: Job) -> bool:
+        return not self.is_too_late(job) and self.has_spare_processors(job.turn) and job.targets <= set(self.is_built)
+
+    def next_of(self, jobs: list[Job]) -> Job | None:
+        """Returns the first of the waiting jobs that may start now."""
         running = [each for each in self.jobs if each.started is not None and each.seconds is None]
-        return job.targets <= set(self.is_built) and not any(take_turns(job.suite, each.suite) for each in running)
+        # Exclusive jobs take turns, so together they may last longer than all the others.
+        for job in sorted(filter(self.is_ready, jobs), key=lambda each: (each.turn, not each.suite.exclusive)):
+            if not any(take_turns(job.suite, each.suite) for each in running):
+                return job
+            if job.suite.alone:  # Later jobs would keep the lane busy until the time is over.
+                break
+        return None
 
     def take(self, waits: bool) -> Job | None:
         """Returns the lane's next job, or None when it has no more."""
         with self.changed:
             while not self.launcher.stopped.is_set():
                 own = [job for job in self.waiting if job.suite.waits == waits]
-                # Exclusive jobs take turns, so together they may last longer than all the others.
-                for job in sorted(filter(self.may_start, own), key=lambda each: (each.turn, not each.suite.exclusive)):
+                if job := self.next_of(own):
                     self.waiting.remove(job)
                     job.started = time.monotonic()
                     return job
@@ -175,6 +182,7 @@ class Schedule:
         now = time.monotonic()
         left = {job: max(speed * job.expected_seconds - (now - (job.started or now)), 0)
                 for job in self.jobs if job.seconds is None}
-        lanes = [sum(seconds for job, seconds in left.items() if job.suite.waits == waits) / slots
+        lanes = [sum(seconds if job.suite.alone else seconds / slots
+                     for job, seconds in left.items() if job.suite.waits == waits)
                  for waits, slots in self.slots.items()]
         return max(*lanes, sum(seconds for job, seconds in left.items() if job.suite.exclusive), *left.values())

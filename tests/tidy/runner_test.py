@@ -221,13 +221,14 @@ time.monotonic = lambda: clock() + 7200 * (ROOT / "build/late").exists()""")
         self.assertFalse(Path("/run/netns", name).exists())
         self.assertNotIn(name, Path("/proc/mounts").read_text())
 
-    def test_a_suite_that_needs_the_processors_runs_beside_no_other(self):
+    def test_a_suite_that_needs_the_processors_runs_in_its_turn_and_beside_no_other(self):
         with open(self.root / "tests/suites.py", "a") as suites:
             suites.write("""
 SUITES = [Suite(name, "", [["flock", "--nonblock", lock, "build", "sh", "-c", f"sleep 1; sh note {name}"]], 1,
                 preset=None, waits=True, alone=lock == "--exclusive")
           for name, lock in zip("abcd", ["--exclusive", "--shared"] * 2)]""")
-        self.assertEqual(self.finish(self.start(), "8 passed, 0 failed"), set("abcd"))
+        self.finish(self.start(), "8 passed, 0 failed")
+        self.assertEqual((self.build / "ran").read_text().split(), list("abcd"))
 
 
 if __name__ == "__main__":
