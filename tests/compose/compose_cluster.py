@@ -118,6 +118,11 @@ class ComposeCluster:
     def check_out(self, release: str, programs: str) -> None:
         shutil.rmtree(self.checkout / "deploy")
         self.shell(f"git -C {ROOT} archive {release} .env .dockerignore compose.yaml deploy examples | tar -x")
+        # Only today's packages are in the cached layers, and today's programs may stand in for the release's.
+        dockerfile, packages = "deploy/docker/Dockerfile", re.compile(r"^RUN apt-get .*?[^\\]$", re.M | re.S)
+        todays = packages.findall(Path(ROOT, dockerfile).read_text())[0]
+        released = self.checkout / dockerfile
+        released.write_text(packages.sub(lambda _: todays, released.read_text(), count=1))
         self.copy_programs(programs)
         self.outdated_files = self.shell(
             f"git -C {ROOT} diff --name-only --no-renames --diff-filter=DT {release} -- deploy").split()
@@ -223,7 +228,8 @@ class ComposeCluster:
         return self.run(COMPOSE, *words).stdout
 
     def ringctl(self, *words: str, stdin: str = "") -> str:
-        return self.run("ringctl", *words, stdin=stdin).stdout
+        """Runs a command that must succeed, with ringctl's longest time limit."""
+        return self.run("env", "RING_TIMEOUT_MS=60000", "ringctl", *words, stdin=stdin).stdout
 
     def listed(self, noun: str) -> list[dict[str, str]]:
         return json.loads(self.ringctl("--output", "json", noun, "list"))

@@ -114,7 +114,7 @@ class MonthTest(unittest.TestCase):
 
     def check_data(self, writes: bool = True) -> None:
         """Writes through the README's two addresses, and reads everything that was ever acknowledged."""
-        ringctl = ("--coordinators", "127.0.0.1:7000", "--timeout-ms", "60000")
+        ringctl = ("--coordinators", "127.0.0.1:7000")
         if writes:
             *imported, put = new = [{"id": f"item-{len(self.items) + number}"} for number in range(20)]
             self.cluster.ringctl(*ringctl, "import", "things", "-", stdin="".join(f"{json.dumps(each)}\n"

@@ -195,7 +195,7 @@ class UserPath:
             f"{client} read {len(items)} items, which differ from the {len(expected)} acknowledged ones"
 
     def read_with_ringctl(self) -> None:
-        exported = self.cluster.ringctl("--timeout-ms", "60000", "export", TABLE, "-")
+        exported = self.cluster.ringctl("export", TABLE, "-")
         self.check_items("ringctl", list(map(json.loads, exported.splitlines())))
 
     def read_back(self) -> None:
