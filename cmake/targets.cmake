@@ -38,12 +38,19 @@ function(ringleader_library name)
       list(APPEND plain ${path})
     endif()
   endforeach()
-  set_property(GLOBAL APPEND PROPERTY RINGLEADER_MUTATED_SOURCES ${mutated})
-  # What is compiled together (CMAKE_UNITY_BUILD of the presets): sources with mutants stay among themselves, as
-  # ringleader_mutants() replaces their objects whole.
+  # The sources with mutants come first, so that they share few groups.
   set_target_properties(ringleader_${name} PROPERTIES UNITY_BUILD_MODE GROUP)
-  ringleader_group(${name}_mutated ${mutated})
-  ringleader_group(${name} ${plain})
+  ringleader_group(${name} ${mutated} ${plain})
+  # A group inlines the functions of its other sources, so ringleader_mutants() must replace it whole.
+  set(mutated_groups "")
+  foreach(source ${mutated} ${plain})
+    get_source_file_property(group ${source} UNITY_GROUP)
+    if(source IN_LIST mutated OR (group AND group IN_LIST mutated_groups))
+      list(APPEND mutated_groups ${group})
+      set_property(GLOBAL APPEND PROPERTY RINGLEADER_MUTATED_SOURCES ${source})
+      set_property(GLOBAL APPEND PROPERTY RINGLEADER_MUTATED_GROUPS ${group})
+    endif()
+  endforeach()
 endfunction()
 
 # ringleader_group(NAME a.cc ...): as few groups as CMAKE_UNITY_BUILD_BATCH_SIZE allows, of equal sizes.
@@ -62,12 +69,17 @@ function(ringleader_group name)
   endforeach()
 endfunction()
 
-# ringleader_mutants(TARGET): the program gets the mutants of common/probes/mutants.h. The sources that have some are
+# ringleader_mutants(TARGET): the program gets the mutants of common/probes/mutants.h. The groups that have some are
 # compiled once more, as its own objects; these stand before the libraries, which so are asked for the others only.
 # After all libraries. A source that gets its first mutant is found when CMake runs next.
 function(ringleader_mutants target)
   get_property(sources GLOBAL PROPERTY RINGLEADER_MUTATED_SOURCES)
   target_sources(${target} PRIVATE ${sources} ${PROJECT_SOURCE_DIR}/common/probes/mutants.cc)
+  get_property(groups GLOBAL PROPERTY RINGLEADER_MUTATED_GROUPS)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  foreach(source group IN ZIP_LISTS sources groups)
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
   target_compile_definitions(${target} PRIVATE RINGLEADER_MUTANTS)
   # The linker may take a library's object all the same, for a weak symbol. The first definition then counts.
   target_link_options(${target} PRIVATE -Wl,--allow-multiple-definition)
