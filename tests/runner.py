@@ -1,24 +1,20 @@
 """Chooses the suites of suites.py, installs their packages and runs them; called by tests/run."""
 
 import argparse
-import math
 import signal
 import subprocess
 import sys
-import time
 
 sys.dont_write_bytecode = True
 from running.commands import Launcher  # noqa: E402  (beside this file)
 from running.confinement import confined  # noqa: E402
-from running.rotation import CHANGED_EXTRA_SECONDS  # noqa: E402
 from running.run import Run  # noqa: E402
-from suites import GROUPS, QUICK, ROOT, SUITES, Suite, Tier  # noqa: E402
+from suites import GROUPS, ROOT, SUITES, Suite, Tier  # noqa: E402
 
 
 def chosen_suites(arguments: argparse.Namespace) -> list[Suite]:
-    if arguments.suites or arguments.quick or arguments.group:
-        return QUICK * arguments.quick + [suite for suite in SUITES
-                                          if suite.name in arguments.suites or suite.group == arguments.group]
+    if arguments.suites or arguments.group:
+        return [suite for suite in SUITES if suite.name in arguments.suites or suite.group == arguments.group]
     tier = Tier.ALL if arguments.all else Tier.FULL if arguments.full else Tier.DEFAULT
     return [suite for suite in SUITES if suite.tier <= tier]
 
@@ -27,13 +23,9 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tests/run", description="Builds and runs the main tests.")
     parser.add_argument("suites", nargs="*", metavar="SUITE", help="only these")
     extent = parser.add_mutually_exclusive_group()
-    extent.add_argument("--quick", action="store_true", help="only the core's unit tests and the table API")
     extent.add_argument("--full", action="store_true", help="everything that CI runs")
     extent.add_argument("--all", action="store_true", help="also the slow suites")
     extent.add_argument("--group", choices=GROUPS, help="one group of the slow suites")
-    parser.add_argument("--minutes", type=float, default=math.inf,
-                        help="stop the suites that rotate after this time, or "
-                             f"{CHANGED_EXTRA_SECONDS // 60} minutes later if they changed")
     parser.add_argument("--again", action="store_true", help="also repeat the commands that have passed")
     parser.add_argument("--list", action="store_true", help="describe the suites and stop")
     arguments = parser.parse_args()
@@ -49,11 +41,9 @@ def main() -> int:
     arguments = parse_arguments()
     if arguments.list:
         for suite in SUITES:
-            when = {Tier.DEFAULT: "", Tier.FULL: "--full" if suite.own_files is None else "--full, rotates",
-                    Tier.ALL: f"--group {suite.group}"}[suite.tier]
+            when = {Tier.DEFAULT: "", Tier.FULL: "--full", Tier.ALL: f"--group {suite.group}"}[suite.tier]
             print(f"{suite.name:19} {when:25} {suite.description}")
         return 0
-    deadline = time.monotonic() + 60 * arguments.minutes
     suites = chosen_suites(arguments)
     groups = sorted({group for suite in suites for group in suite.groups()})
     if code := subprocess.run([ROOT / "deploy/install-packages", *groups]).returncode:
@@ -63,7 +53,7 @@ def main() -> int:
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # nohup ignores it
             signal.signal(number, lambda *_: launcher.stop())
     with confined():
-        counts = Run(suites, launcher, reuses=not arguments.again, seconds_max=deadline - time.monotonic()).run()
+        counts = Run(suites, launcher, reuses=not arguments.again).run()
     print(counts)
     return 0 if counts.failed == 0 and counts.passed > 0 else 1
 

@@ -13,11 +13,8 @@ from pathlib import Path
 TESTS = Path(__file__).resolve().parent
 ROOT = TESTS.parent
 Command = list[str]
-# Debian's Python has boto3 and redis-py.
-DEBIAN_PYTHON = "/usr/bin/python3"
-RUN = "tests/cluster/run"
+ONE = "tests/one"
 EMULATE = "tests/systems/emulate"
-USES_CONDA = re.compile(r"\b(conda_package|redis_7_4)\b")
 
 
 class Tier(enum.IntEnum):
@@ -53,8 +50,6 @@ class Suite:
     reads_whole_tree: bool = False  # see running/inputs.py
     units: Units | None = None
     group: str = ""  # of GROUPS; each suite of Tier.ALL has one
-    # With a list, the suite rotates (running/rotation.py). The list has the beginnings of its own files' paths.
-    own_files: list[str] | None = None
 
     def groups(self) -> list[str]:
         return self.needs.split() + (["build"] if self.preset else [])
@@ -74,14 +69,12 @@ def files(folder: str, only: str = "", without: str = "") -> list[str]:
     return [f"{name}_test" for name in only.split() or found if name not in without.split()]
 
 
-def scripts(folder: str, only: str = "", without: str = "", python: str = "python3") -> list[Command]:
-    return [[python, f"tests/{folder}/{module}.py"] for module in files(folder, only, without)]
+def scripts(folder: str, only: str = "", without: str = "") -> list[Command]:
+    return [[ONE, f"tests/{folder}/{module}.py"] for module in files(folder, only, without)]
 
 
-def modules(folder: str, only: str = "", without: str = "", conda: bool = False) -> list[Command]:
-    """Returns one command for each module of a folder of tests/cluster/run that does, or does not, need conda."""
-    return [[RUN, folder, module] for module in files(f"cluster/{folder}", only, without)
-            if conda == bool(USES_CONDA.search((TESTS / "cluster" / folder / f"{module}.py").read_text()))]
+def sanitized(preset: str, *commands: Command) -> list[Command]:
+    return [["tests/cluster/sanitized", preset, *words] for words in commands]
 
 
 def seeds(tool: str, first: int, last: int, build: str = "build") -> Command:
@@ -94,12 +87,7 @@ LONG_SCENARIOS = "*ForAnHour"
 NEED_TCP_TIMES = ("*.ARequestKnowsItsWaitInTheSocket*", "*.ACallerThatWantsNoReplyIsServed*")
 # gRPC shares containers with our code but does not update their poisoning, and it keeps memory until the exit.
 BESIDE_GRPC = "env ASAN_OPTIONS=allow_user_poisoning=0:detect_leaks=0"
-PLUG_INS = ["client/python/", "client/javascript/", "client/board/", "standalone/agent/", "tests/cluster/sdk_cache/"]
 PYTHON_KEY_VALUE = "python_calls python_retries python_faults python_secured python_installed"
-PACKAGES = ["deploy/release", "deploy/packaging/", "cmake/install.cmake", "tests/packages/"]
-CORE = ["replication/", "node/", "coordinator/", "client/cache/", "client/routing/"]
-# These suites lead the rotation. Only a slow machine with an empty compiler cache lacks the time for them.
-ANY_FILE = [""]
 STORAGE_FAULTS = [["build/bin/storage-faults", "--random", "120", "--aimed", "160"],
                   # A bad block was sent to a peer in a snapshot, and back, for ever.
                   ["build/bin/storage-faults", "--first", "101026", "--random", "1", "--aimed", "0"]]
@@ -108,16 +96,10 @@ FULL, ALL = Tier.FULL, Tier.ALL
 GROUPS = ["sanitizers", "sanitized-servers", "sanitized-soak", "threads", "fuzz", "clang", "mutants", "soak", "faults",
           "clients", "compose", "deployment", "arm-unit", "arm", "systems"]
 
-QUICK = [
-    Suite("table", "", scripts("cluster/tables", "table"), 20,
-          targets="ring-node ring-coordinator ringctl table-client", waits=True),
-    Suite("unit-quick", "", [], 120, units=Units("core")),
-]
-
 SUITES = [
     Suite("unit-first", "The unit tests of the Raft log and of the client's cache", [], 20, units=Units("first")),
     Suite("smoke", "One real cluster: the library, the cache, both APIs, a node's death and a scrape",
-          scripts("cluster/core", "smoke", python=DEBIAN_PYTHON), 30, "clients",
+          scripts("cluster/core", "smoke"), 30, "clients",
           targets="ring-node ring-coordinator ringctl ring-history", waits=True),
     Suite("tidy", "Layering, lengths, banned calls and formatting; the tools of the tests",
           [*scripts("tidy", without="lint runner workflows"), ["python3", "tests/tidy/tidy.py"],
@@ -125,95 +107,88 @@ SUITES = [
     Suite("workflows", "actionlint on the GitHub workflows; needs micromamba", scripts("tidy", "workflows"), 10, "lint",
           FULL, preset=None, waits=True, reads_whole_tree=True),
     Suite("runner", "tests/run repeats what has changed, resumes, and leaves nothing", scripts("tidy", "runner"),
-          30, "build git sdks", FULL, preset=None, waits=True, own_files=ANY_FILE),
+          30, "build git sdks", FULL, preset=None, waits=True),
     Suite("redis", "The Redis port against Debian's redis-server, through libraries, and while nodes die",
-          modules("redis"), 400, "sdks redis haproxy", FULL, waits=True, own_files=ANY_FILE),
-    Suite("redis-7.4", "The Redis port against Redis 7.4; needs micromamba", modules("redis", conda=True), 100,
-          "sdks redis", FULL, waits=True, own_files=ANY_FILE),
-    Suite("dynamodb", "The DynamoDB API through the SDKs and the AWS command line", modules("dynamodb"), 300, "sdks",
+          scripts("cluster/redis"), 400, "sdks redis haproxy", FULL, waits=True),
+    Suite("dynamodb", "The DynamoDB API through the SDKs and the AWS command line", scripts("cluster/dynamodb"), 300, "sdks",
           FULL, waits=True),
     Suite("sdk_cache", "The cache of the Python and JavaScript SDKs",
-          modules("sdk_cache", only="conformance agent clients checker sources replaced"), 200,
-          "sdks git prometheus", FULL, waits=True, own_files=ANY_FILE),
+          scripts("cluster/sdk_cache", only="conformance agent clients checker sources replaced"), 200,
+          "sdks git prometheus", FULL, waits=True),
     Suite("sdk_cache-current", "That cache with the current SDKs, and under web frameworks and bundlers",
-          modules("sdk_cache", only="current_sdks frameworks hot_table"), 300, "sdks packaging prometheus", FULL,
-          waits=True, own_files=PLUG_INS),
+          scripts("cluster/sdk_cache", only="current_sdks frameworks hot_table"), 300, "sdks packaging prometheus", FULL,
+          waits=True),
     Suite("sdk_cache-installed", "That cache from its packages, under other libraries; needs micromamba",
-          modules("sdk_cache", only="installed", conda=True), 100, "sdks packaging prometheus", FULL,
-          waits=True, own_files=PLUG_INS),
+          scripts("cluster/sdk_cache", only="installed"), 100, "sdks packaging prometheus", FULL,
+          waits=True),
     Suite("sdk_cache-go-java", "That cache in Go and Java: conformance, linters, packages, snippets and examples",
-          modules("sdk_cache", only="go java go_java_lint go_java_installed"), 600, "sdks go java prometheus", FULL,
-          waits=True, reads_whole_tree=True, own_files=["client/go/", "client/java/", "examples/", *PLUG_INS]),
+          scripts("cluster/sdk_cache", only="go java go_java_lint go_java_installed"), 600, "sdks go java prometheus", FULL,
+          waits=True, reads_whole_tree=True),
     Suite("sdk_cache-services", "Spring Boot and Go services with OpenTelemetry, whose agent fails; needs micromamba",
-          modules("sdk_cache", only="services", conda=True), 300, "sdks go java prometheus", ALL, waits=True,
+          scripts("cluster/sdk_cache", only="services"), 300, "sdks go java prometheus", ALL, waits=True,
           group="clients"),
     Suite("sdk_cache-variants", "Go's option and the asynchronous Java client; staticcheck and other systems",
-          modules("sdk_cache", only="other_clients go_portability"), 900, "sdks go java prometheus", ALL, waits=True,
+          scripts("cluster/sdk_cache", only="other_clients go_portability"), 900, "sdks go java prometheus", ALL, waits=True,
           seconds_max=3000, group="clients"),
     Suite("throttling", "Each path of the DynamoDB API reports a throttled step at once",
-          modules("throttling", "paths"), 30, "sdks", FULL, waits=True,
-          own_files=["gateway/dynamodb/", "node/partition/", "client/routing/", "tests/cluster/throttling/"]),
+          scripts("cluster/throttling", "paths"), 30, "sdks", FULL, waits=True),
     Suite("retries", "The current SDKs under throttling, and redis-py and Jedis during an outage",
-          modules("throttling", without="paths"), 300, "sdks go java", ALL, waits=True, group="clients"),
+          scripts("cluster/throttling", without="paths"), 300, "sdks go java", ALL, waits=True, group="clients"),
     Suite("cluster", "Real processes under faults, moves, upgrades and lost machines",
           [*scripts("cluster/core", without="limits smoke"), *scripts("cluster/tables"), *scripts("cluster/faults"),
            *scripts("cluster/scaling", without="growth scaling volume"), *scripts("cluster/compat"),
            *scripts("cluster/key_value", without=f"{PYTHON_KEY_VALUE} go_client stubs")], 600, "sdks", FULL,
           waits=True),
     Suite("key-value-python", "Python's buckets, watches and locks: faults, forks, security and the manual",
-          scripts("cluster/key_value", PYTHON_KEY_VALUE, python=DEBIAN_PYTHON), 300, "sdks packaging haproxy", FULL,
-          waits=True, reads_whole_tree=True, own_files=ANY_FILE),
+          scripts("cluster/key_value", PYTHON_KEY_VALUE), 300, "sdks packaging haproxy", FULL,
+          waits=True, reads_whole_tree=True),
     Suite("key-value-go", "Go's buckets, watches and locks: races, security, the manual and the scheduler's example",
-          scripts("cluster/key_value", "go_client", python=DEBIAN_PYTHON), 400, "sdks packaging go haproxy", FULL,
-          waits=True, reads_whole_tree=True, own_files=ANY_FILE),
+          scripts("cluster/key_value", "go_client"), 400, "sdks packaging go haproxy", FULL,
+          waits=True, reads_whole_tree=True),
     Suite("key-value-stubs", "The examples on stubs of kv.proto, in JavaScript and Java",
-          scripts("cluster/key_value", "stubs"), 60, "sdks java", FULL, waits=True, reads_whole_tree=True,
-          own_files=["examples/key-value-", "proto/ringleader/kv/"]),
+          scripts("cluster/key_value", "stubs"), 60, "sdks java", FULL, waits=True, reads_whole_tree=True),
     Suite("cluster-load", "Real processes with much data, growth, bad input and full disks",
           [*scripts("cluster/scaling", "volume scaling"), *scripts("cluster/core", "limits")], 400, "sdks", ALL,
           waits=True, group="faults"),
     Suite("growth", "A default cluster splits for each of its reasons, and for no other",
           scripts("cluster/scaling", "growth"), 300, "sdks", ALL, waits=True, alone=True, group="faults"),
     Suite("access", "Authentication, policies, MFA and the audit trail, on every path",
-          scripts("cluster/access", python=DEBIAN_PYTHON), 200, "sdks", FULL, waits=True),
-    Suite("standalone", "`ringleader start`, and tables from templates", modules("standalone"), 100, "sdks", FULL,
-          waits=True, own_files=ANY_FILE),
-    Suite("jobs", "Backups, restores, imports, exports and triggers", modules("jobs"), 600, "sdks", FULL, waits=True,
-          own_files=["jobs/", "common/object_store/", "tests/cluster/jobs/"]),
-    Suite("integrity", "Damaged logs, blocks and files of real servers", modules("integrity"), 300, "sdks", FULL,
+          scripts("cluster/access"), 200, "sdks", FULL, waits=True),
+    Suite("standalone", "`ringleader start`, and tables from templates", scripts("cluster/standalone"), 100, "sdks", FULL,
+          waits=True),
+    Suite("jobs", "Backups, restores, imports, exports and triggers", scripts("cluster/jobs"), 600, "sdks", FULL, waits=True),
+    Suite("integrity", "Damaged logs, blocks and files of real servers", scripts("cluster/integrity"), 300, "sdks", FULL,
           waits=True),
     Suite("damaged-files", "The loss of every kind of file",
-          [["env", "DAMAGE_ALL=1", RUN, "integrity", "files_test"]], 1500, "sdks", ALL, waits=True, seconds_max=3600,
+          [["env", "DAMAGE_ALL=1", ONE, "tests/cluster/integrity/files_test.py"]], 1500, "sdks", ALL, waits=True, seconds_max=3600,
           alone=True, group="faults"),
     Suite("release", "The archive, the npm package and the wheel",
-          scripts("packages", without="examples images packages", python=DEBIAN_PYTHON), 200, "sdks packaging", FULL,
-          waits=True, reads_whole_tree=True, own_files=["client/python/", "client/javascript/", *PACKAGES]),
+          scripts("packages", without="examples images packages"), 200, "sdks packaging", FULL,
+          waits=True, reads_whole_tree=True),
     Suite("encryption", "TLS, encryption at rest, and gRPC's standard services", scripts("cluster/encryption"), 150,
           "sdks", FULL, waits=True),
-    Suite("gateways", "ring-gateway: readiness, stops, and checked load behind HAProxy", modules("gateways"), 150,
-          "sdks haproxy prometheus", FULL, waits=True, own_files=ANY_FILE),
-    Suite("regions", "Global tables, and the loss of a region", modules("regions"), 400, "sdks network", FULL,
-          waits=True, own_files=["jobs/regions/", "tests/cluster/regions/"]),
+    Suite("gateways", "ring-gateway: readiness, stops, and checked load behind HAProxy", scripts("cluster/gateways"), 150,
+          "sdks haproxy prometheus", FULL, waits=True),
+    Suite("regions", "Global tables, and the loss of a region", scripts("cluster/regions"), 400, "sdks network", FULL,
+          waits=True),
     Suite("operations", "An operator's mistakes, and top, slow and doctor",
-          modules("operations", without="walkthrough careless"), 200, "sdks network", FULL, waits=True,
-          own_files=["ctl/cluster/", "coordinator/health/", "tests/cluster/operations/"]),
+          scripts("cluster/operations", without="walkthrough careless"), 200, "sdks network", FULL, waits=True),
     Suite("sick", "Real servers with a cut link, dropped large packets, a hung disk, a full log pipe or no DNS",
-          modules("sick"), 320, "sdks network", FULL, waits=True,
-          own_files=["coordinator/sickness/", "client/routing/", "tests/cluster/sick/"]),
-    Suite("walkthrough", "The manual's three hosts without Docker", [[RUN, "operations", "walkthrough_test"]], 200,
+          scripts("cluster/sick"), 320, "sdks network", FULL, waits=True),
+    Suite("walkthrough", "The manual's three hosts without Docker", [[ONE, "tests/cluster/operations/walkthrough_test.py"]], 200,
           "sdks network haproxy", ALL, waits=True, alone=True, group="faults"),
     Suite("careless", "An operator who runs commands at random",
-          [["env", f"CARELESS_SEED={seed}", RUN, "operations", "careless_test"] for seed in (1, 2, 3)], 600,
+          [["env", f"CARELESS_SEED={seed}", ONE, "tests/cluster/operations/careless_test.py"] for seed in (1, 2, 3)], 600,
           "sdks network", ALL, waits=True, group="faults"),
-    Suite("kcl", "The manual's example for the Kinesis Client Library", scripts("cluster/kcl", python=DEBIAN_PYTHON),
+    Suite("kcl", "The manual's example for the Kinesis Client Library", scripts("cluster/kcl"),
           420, "sdks java", ALL, waits=True, group="clients"),
     Suite("docs", "The manual's links, references, commands and C++ snippets", scripts("docs"), 100, "sdks", FULL,
           waits=True, reads_whole_tree=True),
     Suite("metrics", "A real Prometheus, the alerts and the dashboard", scripts("cluster/monitoring"), 100,
-          "sdks prometheus", FULL, waits=True, own_files=ANY_FILE),
+          "sdks prometheus", FULL, waits=True),
     # Chromium aborts its requests when Docker adds a network interface.
     Suite("console", "The web console in headless Chromium", [["tests/cluster/console/run"]], 300, "sdks browser", FULL,
-          waits=True, exclusive=True, own_files=["gateway/console/", "tests/cluster/console/"]),
+          waits=True, exclusive=True),
     Suite("nemesis", "A minute of random faults on real processes",
           [*scripts("cluster/nemesis_parts"),
            ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
@@ -241,9 +216,9 @@ SUITES = [
     Suite("worlds", "Whole clusters in virtual time, under seeded faults: three seeds of each world",
           [seeds("worlds", 1, 3)], 40),
     Suite("simulation", "More seeds, those that once found a fault, and their repeatability", [seeds("suite", 1, 134)],
-          400, tier=FULL, own_files=ANY_FILE),
+          400, tier=FULL),
     Suite("clocks-short", "Clocks beyond their bound, where the checker must find a stale read",
-          [seeds("clocks", 1, 20)], 100, tier=FULL, own_files=ANY_FILE),
+          [seeds("clocks", 1, 20)], 100, tier=FULL),
     Suite("clocks", "The same with more seeds", [seeds("clocks", 1, 60)], 300, tier=ALL, group="soak"),
     Suite("unit", "The remaining unit tests", [], 100, tier=FULL, units=Units(without="core")),
     Suite("long-scenarios", "Unit tests that simulate an hour of load",
@@ -258,8 +233,8 @@ SUITES = [
 
     # deploy/up builds too, so no other target of that folder may follow `all`.
     Suite("examples", "The chat service in C++, Python and JavaScript, on the installed packages",
-          scripts("packages", "examples", python=DEBIAN_PYTHON), 150, "examples sdks packaging", FULL, targets="all",
-          waits=True, own_files=["examples/", *PACKAGES]),
+          scripts("packages", "examples"), 150, "examples sdks packaging", FULL, targets="all",
+          waits=True),
     Suite("install", "An application builds against the installed C++ library",
           [["sh", "tests/unit/client/install_test.sh", "build"]], 30, tier=FULL, targets="all"),
     Suite("subproject", "An application builds the C++ library with FetchContent",
@@ -269,9 +244,7 @@ SUITES = [
           [*scripts("compose", without="month earlier_release no_outage hosts include key_value"),
            ["tests/compose/up_test.sh"]], 1500,
           "examples sdks packaging docker haproxy", FULL, targets="all", waits=True, exclusive=True,
-          alone=True, seconds_max=3000,
-          own_files=["compose", ".env", "deploy/", "tests/compose/", "README.md", "docs/tutorial.md",
-                     "docs/first-table.md"]),
+          alone=True, seconds_max=3000),
     Suite("compose-month", "A month of a compose cluster with its alerts, and the volumes of an earlier release",
           scripts("compose", "month earlier_release"), 1200, "examples sdks packaging docker", ALL, targets="all",
           waits=True, exclusive=True, alone=True, seconds_max=3000, group="deployment"),
@@ -292,11 +265,11 @@ SUITES = [
     Suite("asan", "The tests of unit-first under the address and undefined-behaviour sanitizers", [], 60, tier=FULL,
           preset="asan", units=Units("first"), group="sanitizers"),
     Suite("asan-worlds", "Two seeds of each world under those sanitizers", [seeds("worlds", 1, 2, "build-asan")], 300,
-          tier=FULL, preset="asan", group="sanitizers", own_files=["tests/simulation/", *CORE]),
+          tier=FULL, preset="asan", group="sanitizers"),
     Suite("asan-core", "The tests of unit-core under those sanitizers", [], 400, tier=FULL, preset="asan",
-          units=Units("core", without="first"), group="sanitizers", own_files=CORE),
+          units=Units("core", without="first"), group="sanitizers"),
     Suite("asan-unit", "The remaining unit tests without gRPC under those sanitizers", [], 900, tier=FULL,
-          preset="asan", units=Units(without="core grpc"), seconds_max=1800, group="sanitizers", own_files=[]),
+          preset="asan", units=Units(without="core grpc"), seconds_max=1800, group="sanitizers"),
     Suite("asan-grpc", "The unit tests with gRPC under those sanitizers", [], 100, tier=ALL, preset="asan",
           units=Units("grpc", launcher=BESIDE_GRPC), group="sanitized-servers"),
     Suite("asan-simulation", "More seeds, and the scenarios of an hour, under those sanitizers",
@@ -306,16 +279,15 @@ SUITES = [
     # Some Redis tests count all reads of their cluster, so each module gets its own, as in the suite `redis`.
     # The clients' own timeouts expire if these slow servers yield the processor.
     Suite("asan-servers", "Real servers under those sanitizers",
-          [["tests/cluster/sanitized", "asan", *tests.split()]
-           for tests in ("dynamodb", "jobs", "sdk_cache agent_test clients_test",
-                         *(f"redis {module}" for module in files("cluster/redis")))],
+          sanitized("asan", *scripts("cluster/dynamodb"), *scripts("cluster/jobs"), *scripts("cluster/redis"),
+                    *scripts("cluster/sdk_cache", "agent clients")),
           2400, "sdks redis haproxy prometheus", ALL, preset="asan", targets="cluster_programs", seconds_max=3600,
           waits=True, exclusive=True, alone=True, group="sanitized-servers"),
     Suite("tsan", "Threaded unit tests under the thread sanitizer", [], 600, tier=ALL, preset="tsan",
           units=Units("threaded"), group="threads"),
     # The parts of one process need no gRPC between them, which the sanitizer cannot follow.
     Suite("tsan-server", "`ringleader start` under the thread sanitizer",
-          [["tests/cluster/sanitized", "tsan", "standalone", "threads_test"]], 100, "sdks", ALL, preset="tsan",
+          sanitized("tsan", *scripts("cluster/standalone", "threads")), 100, "sdks", ALL, preset="tsan",
           targets="ringleader many_cores network_disk", group="threads"),
     Suite("fuzz", "Each fuzzer's corpus, and 10 s of new inputs", [["python3", "tests/fuzz/run", "--seconds", "10"]],
           200, "clang", ALL, preset="fuzz", targets="fuzz_targets", group="fuzz"),
@@ -327,7 +299,7 @@ SUITES = [
           [[EMULATE, "-p", "65536", "build-arm64/bin/tests/unit_item_cache"]], 900, "arm64", ALL, preset="arm64",
           units=Units(launcher=EMULATE, excluded_tests=NEED_TCP_TIMES), seconds_max=3600, group="arm-unit"),
     Suite("arm64", "The Arm release under qemu-user: clusters, the data and the simulator's traces of both processors",
-          scripts("systems", "arm64", python=DEBIAN_PYTHON), 600, "arm64 machine sdks", ALL, preset="arm64",
+          scripts("systems", "arm64"), 600, "arm64 machine sdks", ALL, preset="arm64",
           targets="ring-node ring-coordinator ring-gateway ringleader ringctl ring-sim", waits=True, seconds_max=7200,
           group="arm"),
     Suite("debian13", "deploy/up and tests/run in a new Debian 13", scripts("systems", "debian13"), 4000,

@@ -19,7 +19,6 @@ jobs:
       options: --privileged --init --volume /tmp
     timeout-minutes: ${{ inputs.minutes }}
     env:
-      CHANGES_SINCE: ${{ github.event.pull_request.base.sha || github.event.before }}
       COMMAND: ${{ inputs.command }}
     steps:
       - name: Install the tools of the actions

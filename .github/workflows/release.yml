@@ -39,7 +39,7 @@ jobs:
       - run: deploy/install-packages test
       - run: deploy/release
       - name: Test the npm package and the wheel
-        run: RING_TEST_DIST="$PWD/dist" /usr/bin/python3 tests/packages/release_test.py NpmTest WheelTest
+        run: RING_TEST_DIST="$PWD/dist" tests/one tests/packages/release_test.py -k NpmTest -k WheelTest
       - uses: actions/upload-artifact@v7
         with:
           name: ringleader-linux-${{ matrix.machine }}

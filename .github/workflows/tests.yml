@@ -1,4 +1,4 @@
-# Runs CI on each push, and the slow suites and the whole rotation once a week.
+# Runs CI on each push, and the slow suites once a week.
 name: Tests
 
 on:
@@ -23,7 +23,6 @@ jobs:
       fail-fast: false
       matrix:
         suites:
-          - --full
           - --group sanitizers
           - --group sanitized-servers
           - --group sanitized-soak

@@ -51,7 +51,7 @@ endforeach()
 # Calls the S3 client for jobs/s3_client_test.py.
 ringleader_program(s3-client SOURCES jobs/s3_client.cc DEPS ringleader::object_store)
 
-# The programs that the folders of tests/cluster/run start, and the libraries that they preload.
+# The programs that most tests of real processes start, and the libraries that they preload.
 add_custom_target(cluster_programs)
 add_dependencies(cluster_programs ring-node ring-coordinator ring-gateway ringleader ringctl claimed-node
   claimed-coordinator access-client s3-client transaction-client ring-history network_disk many_cores

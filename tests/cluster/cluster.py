@@ -5,9 +5,11 @@ Every process is started here and ended here, by its pid; nothing else on the ma
 
 import configparser
 import contextlib
+import functools
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import socket
@@ -16,15 +18,15 @@ import sys
 import tempfile
 import threading
 import time
-import traceback
-import unittest
 import urllib.error
 import urllib.request
-from collections.abc import Container, Iterator
+from collections.abc import Callable, Container, Iterator
+from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.environ.get("RINGLEADER_TEST_BIN") or os.path.join(ROOT, "build", "bin")
-
+RUNNING: list["Cluster"] = []  # A failed test shows their logs.
+SHARED = contextlib.ExitStack()  # tests/one closes it.
 
 PORTS_PER_BLOCK = 100
 PORT_CLAIMS: list[socket.socket] = []
@@ -83,20 +85,21 @@ def unless_sanitized(test):
     return None if BIN.endswith(("/build-asan/bin", "/build-tsan/bin")) else test
 
 
-def run_tests():
-    """The main of every test file here: runs the TestCases of the file, or those that its arguments name."""
-    try:
-        result = unittest.main(module="__main__", exit=False, verbosity=2).result
-        # A test counts once, however many of its subtests fail.
-        failed = len({getattr(test, "test_case", test).id() for test, _ in result.failures + result.errors})
-        skipped = len(result.skipped)
-        print(f"{max(result.testsRun - failed - skipped, 0)} passed, {failed} failed"
-              + (f", {skipped} skipped" if skipped else ""))
-    except Exception:
-        traceback.print_exc()
-        print("0 passed, 1 failed")
-        failed = 1
-    sys.exit(1 if failed else 0)
+def launcher_of_tests() -> list[str]:
+    """Returns the words with which a command of the tests gets the programs that this one uses."""
+    if sanitizer := re.search(r"/build-(asan|tsan)/bin$", BIN):
+        return ["tests/cluster/sanitized", sanitizer[1]]
+    return ["env", f"RINGLEADER_TEST_BIN={BIN}"] if "RINGLEADER_TEST_BIN" in os.environ else []
+
+
+class SharedCluster:
+    """A class attribute whose cluster starts at its first use, and serves all tests until tests/one ends."""
+
+    def __init__(self, create: Callable[[], "Cluster"]) -> None:
+        self.started = functools.cache(lambda: SHARED.enter_context(create()))
+
+    def __get__(self, *_: object) -> Any:
+        return self.started()
 
 
 def require_preloaded_libraries(words: list[str]) -> None:
@@ -175,6 +178,8 @@ class Cluster:
         return self
 
     def __exit__(self, *exception):
+        if self in RUNNING:
+            RUNNING.remove(self)
         for name, process in self.processes.items():
             if process.poll() is None:
                 process.send_signal(signal.SIGCONT)
@@ -186,11 +191,14 @@ class Cluster:
                 process.wait()
         crashed = list(filter(self.has_crashed, self.processes))
         if exception[0] is not None or crashed:
-            for name in self.commands:
-                print(f"--- {name}{self.ending(name)}: the end of its log\n{self.log(name)}")
+            print(self.ends_of_logs())
         self.beneath.close()
         shutil.rmtree(self.directory, ignore_errors=True)
         assert not crashed, f"{', '.join(crashed)} crashed"
+
+    def ends_of_logs(self) -> str:
+        return "".join(f"--- {name}{self.ending(name)}: the end of its log\n{self.log(name)}\n"
+                       for name in self.commands)
 
     def has_crashed(self, name: str) -> bool:
         """Replication hides the loss of one server, so a test may not notice a failed CHECK by itself."""
@@ -213,6 +221,8 @@ class Cluster:
 
     def start(self, name):
         assert not self.has_crashed(name), f"{name} crashed"
+        if self not in RUNNING:
+            RUNNING.append(self)
         words = [*self.launcher(name), *self.commands[name]]
         require_preloaded_libraries(words)
         # The gateway's default port belongs to whoever else uses this machine. A --dynamodb-listen flag overrides this.

@@ -1,4 +1,4 @@
-"""Shared parts of the scripts that run tests."""
+"""Installs the packages that tests need from npm, PyPI and conda-forge."""
 
 import fcntl
 import filecmp
@@ -52,15 +52,3 @@ def conda_package(package: str, *options: str) -> str:
                        check=True, timeout=900)
         open(f"{prefix}/installed", "w").close()
     return prefix
-
-
-def run_modules(modules: list[str]) -> int:
-    """Runs the named modules, classes or tests. Returns the exit code."""
-    suite = unittest.defaultTestLoader.loadTestsFromNames(modules)
-    result = unittest.TextTestRunner(stream=sys.stdout, verbosity=2).run(suite)
-    # A test counts once, however many of its subtests fail.
-    failed = len({getattr(test, "test_case", test).id() for test, _ in result.failures + result.errors})
-    skipped = len(result.skipped)
-    print(f"{max(result.testsRun - failed - skipped, 0)} passed, {failed} failed"
-          + (f", {skipped} skipped" if skipped else ""))
-    return 1 if failed else 0

@@ -14,11 +14,9 @@ import threading
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/cluster"))
-from cluster import await_true, run_tests  # noqa: E402
+from cluster import await_true
 
+ROOT = Path(__file__).resolve().parents[2]
 WAIT_S = 120
 
 
@@ -125,8 +123,7 @@ class BalancerFilesTest(unittest.TestCase):
         self.assertEqual([ask(connections[each]) for each in (stopping, healthy)], [stopping, healthy])
 
 
-if __name__ == "__main__":
+def setUpModule():
     if "RING_TEST_INSIDE" not in os.environ:
         os.execvp("unshare", ["unshare", "--net", "env", "RING_TEST_INSIDE=1", sys.executable, *sys.argv])
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    run_tests()

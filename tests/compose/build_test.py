@@ -2,16 +2,12 @@
 
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / "tests/cluster"))
-from cluster import run_tests  # noqa: E402
 
+ROOT = Path(__file__).resolve().parents[2]
 PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(steps NONE)
 foreach(step RANGE 1 20)
@@ -46,7 +42,3 @@ class BuildTest(unittest.TestCase):
         result = self.build("broken")
         self.assertNotEqual(result.returncode, 0)
         self.assertIn("cat: missing.cc", result.stdout)
-
-
-if __name__ == "__main__":
-    run_tests()

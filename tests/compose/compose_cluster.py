@@ -17,9 +17,8 @@ from typing import Any
 
 from docker_engine import ROOT, Engine
 
-sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
-from cluster import BIN, free_port, run_tests  # noqa: E402
-from suite import install_requirements  # noqa: E402
+from cluster import BIN, free_port
+from suite import install_requirements
 
 # Debian packages compose v1. RING_TEST_COMPOSE names another program, such as v2.
 COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
@@ -175,7 +174,7 @@ class ComposeCluster:
         path.write_text(text)
 
     def use_default_ports(self) -> None:
-        """For a test that run_in_namespace has started. The manual's commands then run unchanged."""
+        """For a test that enter_namespace has started. The manual's commands then run unchanged."""
         self.ports = {kind: [first, first + 1, first + 2]
                       for kind, first in (("GRPC", 7000), ("ADMIN", 9000), ("DYNAMODB", 8000), ("REDIS", 6379))}
         self.prometheus_port = 9090
@@ -327,8 +326,3 @@ def enter_namespace(with_earlier_releases: bool = False) -> None:
             outside.run(engine.command, "rmi", "ringleader", "ringleader-chat", check=False)
         os.execvp("unshare", ["unshare", "--net", "env", "RING_TEST_INSIDE=1", sys.executable, *sys.argv])
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-
-
-def run_in_namespace(with_earlier_releases: bool = False) -> None:
-    enter_namespace(with_earlier_releases)
-    run_tests()

@@ -1,24 +1,22 @@
-"""Protects the compose files and the manual's commands for them. Closing line: `N passed, N failed`.
+"""Protects the compose files and the manual's commands for them.
 
 The test follows the user's path (user_path.py) and then secures that cluster. It takes the programs from build/bin.
-With the argument --compile, it runs `up -d` in a copy of the sources instead, which takes about 30 minutes of CPU.
+With RING_TEST_COMPILE=1, it runs `up -d` in a copy of the sources instead, which takes about 30 minutes of CPU.
 """
 
 import os
-import sys
 import time
 import unittest
 import urllib.error
 import urllib.request
 
-sys.dont_write_bytecode = True
-from compose_cluster import COMPOSE, MANUAL, ComposeCluster, await_that, documented, documented_line  # noqa: E402
-from docker_engine import ROOT, Engine  # noqa: E402
-from user_path import NODES, TABLE, UserPath  # noqa: E402
+from compose_cluster import COMPOSE, MANUAL, ComposeCluster, await_that, documented, documented_line
+from docker_engine import ROOT, Engine
+from user_path import NODES, TABLE, UserPath
 
-from cluster import free_port, run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
+from cluster import free_port
 
-COMPILES = "--compile" in sys.argv
+COMPILES = "RING_TEST_COMPILE" in os.environ
 
 
 class ComposeTest(unittest.TestCase):
@@ -106,9 +104,3 @@ class ComposeTest(unittest.TestCase):
         cluster.compose("up", "-d", "--force-recreate", "setup", "node-0")
         cluster.await_health()
         cluster.report("ringctl works in the containers")
-
-
-if __name__ == "__main__":
-    if COMPILES:
-        sys.argv.remove("--compile")
-    run_tests()

@@ -8,13 +8,11 @@ Needs root and the repository's history.
 import json
 import os
 import re
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-from compose_cluster import (BIN, COMPOSE, ENGINE_FOLDER, IMAGE, LAST_RELEASE, ComposeCluster,  # noqa: E402
-                             await_that, run_in_namespace)
-from docker_engine import ROOT, Engine  # noqa: E402
+from compose_cluster import (BIN, COMPOSE, ENGINE_FOLDER, IMAGE, LAST_RELEASE, ComposeCluster,
+                             await_that, enter_namespace)
+from docker_engine import ROOT, Engine
 
 RELEASE = "93e9c44"
 ITEMS = [{"id": f"item-{number}"} for number in range(200)]
@@ -201,5 +199,5 @@ class EarlierReleaseTest(unittest.TestCase):
         await_that("they accept the new key", lambda: "things" in cluster.run(*at_a_gateway, check=False).stdout)
 
 
-if __name__ == "__main__":
-    run_in_namespace(with_earlier_releases=True)
+def setUpModule():
+    enter_namespace(with_earlier_releases=True)

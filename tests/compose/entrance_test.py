@@ -9,16 +9,14 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from compose_cluster import (COMPOSE, ENGINE_FOLDER, ComposeCluster, await_that, documented,  # noqa: E402
-                             parse_yaml, run_in_namespace)
-from docker_engine import ROOT, Engine  # noqa: E402
+from compose_cluster import (COMPOSE, ENGINE_FOLDER, ComposeCluster, await_that, documented,
+                             parse_yaml, enter_namespace)
+from docker_engine import ROOT, Engine
 
-from monitoring.metrics_test import dashboard_expressions  # noqa: E402  (compose_cluster adds tests/cluster)
+from monitoring.metrics_test import dashboard_expressions
 
 TUTORIAL = "docs/tutorial.md"
 
@@ -108,5 +106,5 @@ class EntranceTest(unittest.TestCase):
         self.assertEqual(self.cluster.engine.docker("ps", "--all", "--quiet"), "")
 
 
-if __name__ == "__main__":
-    run_in_namespace()
+def setUpModule():
+    enter_namespace()

@@ -9,11 +9,9 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-from compose_cluster import COMPOSE, parse_yaml  # noqa: E402
-from docker_engine import ROOT  # noqa: E402
+from compose_cluster import COMPOSE, parse_yaml
+from docker_engine import ROOT
 
-from cluster import run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
 
 DERIVED = ("deploy/include.yml",)
 
@@ -87,7 +85,3 @@ class FilesTest(unittest.TestCase):
                         "--no-warn-conflicts", "--target", folder, "podman-compose==1.6.0"], check=True)
         printed = self.output(sys.executable, f"{folder}/podman_compose.py", "--dry-run", "config")
         self.assertIn("node-0", parse_yaml(printed)["services"])
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -14,10 +14,9 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from compose_cluster import (ENGINE_FOLDER, ComposeCluster, await_that, documented,  # noqa: E402
-                             enter_namespace)
-from docker_engine import Engine, output  # noqa: E402
+import harness_path  # noqa: F401
+from compose_cluster import ENGINE_FOLDER, ComposeCluster, await_that, documented, enter_namespace
+from docker_engine import Engine, output
 
 PAGE = "docs/operations/three-hosts.md"
 OPERATOR = "1234:1234"

@@ -9,16 +9,14 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from compose_cluster import (BIN, IMAGE, LAST_RELEASE, await_that, documented,  # noqa: E402
-                             run_in_namespace)
-from docker_engine import ROOT, output  # noqa: E402
-from hosts import OPERATOR, PAGE, Host, build_program_layers, network  # noqa: E402
+from compose_cluster import (BIN, IMAGE, LAST_RELEASE, await_that, documented,
+                             enter_namespace)
+from docker_engine import ROOT, output
+from hosts import OPERATOR, PAGE, Host, build_program_layers, network
 
 BALANCER = ("https://localhost:8200", "rediss://localhost:6379")
 # Without the balancer's help, a request for a vanished host waits for the SDK's timeout of 60 s.
@@ -269,5 +267,5 @@ class HostsTest(unittest.TestCase):
         first.cluster.failure("docker", "exec", lonely, "healthcheck")
 
 
-if __name__ == "__main__":
-    run_in_namespace(with_earlier_releases=True)
+def setUpModule():
+    enter_namespace(with_earlier_releases=True)

@@ -4,13 +4,11 @@ Needs root.
 """
 
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from compose_cluster import ENGINE_FOLDER, ComposeCluster, await_that, run_in_namespace  # noqa: E402
-from docker_engine import Engine, output  # noqa: E402
+from compose_cluster import ENGINE_FOLDER, ComposeCluster, await_that, enter_namespace
+from docker_engine import Engine, output
 
 IMAGE = "ringleader-defaults"
 
@@ -84,5 +82,5 @@ class ImageTest(unittest.TestCase):
                           and Path(name).name not in ("ca.pem", "hosts", ".gitignore")], [])
 
 
-if __name__ == "__main__":
-    run_in_namespace()
+def setUpModule():
+    enter_namespace()

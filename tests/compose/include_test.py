@@ -3,16 +3,14 @@
 import os
 import re
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from compose_cluster import (COMPOSE, ENGINE_FOLDER, MANUAL, ComposeCluster, await_that, documented,  # noqa: E402
-                             run_in_namespace)
-from docker_engine import BASE_IMAGE, ROOT, Engine  # noqa: E402
+from compose_cluster import (COMPOSE, ENGINE_FOLDER, MANUAL, ComposeCluster, await_that, documented,
+                             enter_namespace)
+from docker_engine import BASE_IMAGE, ROOT, Engine
 
-from suite import conda_package  # noqa: E402  (compose_cluster adds tests/cluster to the path)
+from suite import conda_package
 
 OWN_SERVICES = ("gateway", "coordinator", "prometheus", "setup", "balancer")
 # It does not retry, so the cluster must serve when it starts.
@@ -56,7 +54,7 @@ class IncludeTest(unittest.TestCase):
             await_that("the lost quorum shows", lambda: "unhealthy" in cluster.compose("ps", "ringleader-ready"))
 
 
-if __name__ == "__main__":
+def setUpModule():
     if subprocess.getoutput(f"{COMPOSE} version --short").startswith("1."):  # Compose v1 has no `include`.
         os.environ["RING_TEST_COMPOSE"] = conda_package("docker-compose=2.26", "--no-deps") + "/bin/docker-compose"
-    run_in_namespace()
+    enter_namespace()

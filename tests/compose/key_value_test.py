@@ -1,13 +1,11 @@
 """A program that is built outside the checkout uses buckets, watches and locks on the secured compose cluster."""
 
 import shutil
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-from compose_cluster import ENGINE_FOLDER, MANUAL, ComposeCluster, documented, run_tests  # noqa: E402
-from docker_engine import ROOT, Engine  # noqa: E402
-from key_value.library_run import run_library_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
+from compose_cluster import ENGINE_FOLDER, MANUAL, ComposeCluster, documented
+from docker_engine import ROOT, Engine
+from key_value.library_run import run_library_tests
 
 
 class KeyValueTest(unittest.TestCase):
@@ -33,7 +31,3 @@ class KeyValueTest(unittest.TestCase):
 
             run_library_tests(f"{cluster.checkout}/app/build/key-value-client", cluster.environment, cluster.ringctl,
                               restart, stop)
-
-
-if __name__ == "__main__":
-    run_tests()

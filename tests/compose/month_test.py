@@ -10,7 +10,6 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import threading
 import time
 import unittest
@@ -19,10 +18,9 @@ from collections.abc import Collection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from compose_cluster import (COMPOSE, ENGINE_FOLDER, MANUAL, ComposeCluster, await_that, documented,  # noqa: E402
-                             run_in_namespace)
-from docker_engine import BASE_IMAGE, ROOT, Engine  # noqa: E402
+from compose_cluster import (COMPOSE, ENGINE_FOLDER, MANUAL, ComposeCluster, await_that, documented,
+                             enter_namespace)
+from docker_engine import BASE_IMAGE, ROOT, Engine
 
 FOR_S = 6
 STEADY_S = 2 * FOR_S
@@ -351,5 +349,5 @@ class MonthTest(unittest.TestCase):
         self.check_all_is_well()
 
 
-if __name__ == "__main__":
-    run_in_namespace()
+def setUpModule():
+    enter_namespace()

@@ -5,14 +5,10 @@ Compose 5 needs if the plug-in buildx is missing.
 """
 
 import os
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-from compose_cluster import COMPOSE, ENGINE_FOLDER, IMAGE, MANUAL, ComposeCluster, await_that, documented  # noqa: E402
-from docker_engine import Engine  # noqa: E402
-
-from cluster import run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
+from compose_cluster import COMPOSE, ENGINE_FOLDER, IMAGE, MANUAL, ComposeCluster, await_that, documented
+from docker_engine import Engine
 
 
 class NoOutageTest(unittest.TestCase):
@@ -140,7 +136,3 @@ class NoOutageTest(unittest.TestCase):
         cluster.await_gateways(2)
         with cluster.steady_load("security stays on"):
             self.assertIn("cannot be turned off", self.refused("env", "RING_COMPOSE_SECURE=false", COMPOSE, "up", "-d"))
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -1,18 +1,15 @@
 """Protects who runs Ringleader without containers: systemd takes the unit files as they are, and every key of the
-example configurations is an option. Closing line: `N passed, N failed`."""
+example configurations is an option."""
 
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
-from cluster import BIN, run_tests  # noqa: E402
+from cluster import BIN
 
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 UNITS = os.path.join(ROOT, "deploy", "systemd")
 PROGRAMS = {"node": "ring-node", "coordinator": "ring-coordinator", "gateway": "ring-gateway"}
 
@@ -41,7 +38,3 @@ class UnitsTest(unittest.TestCase):
             self.assertIn("coordinators", keys)
             for key in keys:
                 self.assertRegex(offered, rf"--{key}\b")
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -13,7 +13,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from compose_cluster import IMAGE, MANUAL, PARTITIONS, ComposeCluster, await_that, documented, documented_line
-from history import History  # compose_cluster adds tests/cluster to the path
+from docker_engine import ROOT
+from history import History
 
 TABLE = "things"
 IMPORTED_ITEMS = 2000
@@ -129,7 +130,7 @@ class UserPath:
     def cache_in_sdks(self) -> None:
         """Installs the wheel and the npm package on the host, which reaches the nodes only through relays."""
         self.cluster.run("env", f"RING_TEST_ENDPOINT=http://127.0.0.1:{self.cluster.ports['DYNAMODB'][0]}",
-                         str(Path(__file__).resolve().parents[1] / "cluster/run"), "sdk_cache", "installed_test")
+                         f"{ROOT}/tests/one", f"{ROOT}/tests/cluster/sdk_cache/installed_test.py")
 
     def sdk_command(self, action: str, *words: str, coordinators: slice = slice(None)) -> list[str]:
         return ["/usr/bin/python3", str(Path(__file__).with_name("sdk_clients.py")), action, "--table", TABLE,

@@ -5,8 +5,6 @@ import re
 import unittest
 from pathlib import Path
 
-import harness_path  # noqa: F401
-from cluster import run_tests
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDERS = ("access", "client", "cmake", "common", "coordinator", "ctl", "deploy", "docs", "dynamodb", "gateway", "jobs",
@@ -58,7 +56,3 @@ class LinksTest(unittest.TestCase):
         for link in RELEASED:
             name, _, anchor = link.partition("#")
             self.assertIn(anchor, {"", *anchors(ROOT / "docs" / name)}, link)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -5,8 +5,7 @@ import os
 import subprocess
 import unittest
 
-import harness_path  # noqa: F401
-from cluster import BIN, Cluster, await_true, free_port, run_tests
+from cluster import BIN, Cluster, await_true, free_port
 
 
 def run(program: str, *words: str) -> subprocess.CompletedProcess[str]:
@@ -162,7 +161,3 @@ class NewClusterTest(unittest.TestCase):
             await_true(60, lambda: cluster.ringctl("node", "remove", "2", check=False).returncode == 0,
                        cluster.partitions)
             self.assertIn("node 2 has been removed", cluster.ringctl("node", "drain", "2", check=False).stderr)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -9,8 +9,6 @@ import re
 import unittest
 from pathlib import Path
 
-import harness_path  # noqa: F401
-from cluster import run_tests
 
 ROOT = Path(__file__).resolve().parents[2]
 # Times are in seconds. As in DynamoDB, KB and MB are powers of two.
@@ -160,7 +158,3 @@ class NumbersTest(unittest.TestCase):
                 with self.subTest(page=page, phrase=phrase):
                     for number, source in zip(stated(page, phrase), sources, strict=True):
                         self.assertAlmostEqual(number, constant(source), msg=source)
-
-
-if __name__ == "__main__":
-    run_tests()

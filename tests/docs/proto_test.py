@@ -4,8 +4,6 @@ import re
 import unittest
 from pathlib import Path
 
-import harness_path  # noqa: F401
-from cluster import run_tests
 
 ROOT = Path(__file__).resolve().parents[2]
 PROTO = ROOT / "proto"
@@ -31,7 +29,3 @@ class ProtoTest(unittest.TestCase):
             found = re.findall(in_code, code)
             self.assertTrue(found, in_code)
             self.assertCountEqual(re.findall(in_readme, README), found)
-
-
-if __name__ == "__main__":
-    run_tests()

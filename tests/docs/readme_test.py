@@ -13,8 +13,7 @@ import sys
 import unittest
 from pathlib import Path
 
-import harness_path  # noqa: F401
-from cluster import BIN, Cluster, free_port, run_tests
+from cluster import BIN, Cluster, free_port
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -89,7 +88,3 @@ class ReadmeTest(unittest.TestCase):
             cluster.ringctl("table", "create", "users", "--key", "id")
             cluster.ringctl("put", "users", '{"id": "ada"}')
             self.assertIn("Ada", self.run_script(cluster.coordinators, example("docs/concepts.md", "ringctl")))
-
-
-if __name__ == "__main__":
-    run_tests()

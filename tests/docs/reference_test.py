@@ -5,8 +5,6 @@ import runpy
 import unittest
 from pathlib import Path
 
-import harness_path  # noqa: F401
-from cluster import run_tests
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -24,7 +22,3 @@ class ReferenceTest(unittest.TestCase):
         listed = re.findall(r"^\| `(k\w+)` \| (.*?) \|", (ROOT / "docs/reference/errors.md").read_text(), re.M)
         self.assertIn(("kThrottled", "throttled"), listed)
         self.assertCountEqual(listed, [row for row in zip(kinds, names, strict=True) if row[0] != "kNone"])
-
-
-if __name__ == "__main__":
-    run_tests()

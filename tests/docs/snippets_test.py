@@ -10,8 +10,6 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import harness_path  # noqa: F401
-from cluster import run_tests
 
 ROOT = Path(__file__).resolve().parents[2]
 # A block may use these names without defining them.
@@ -73,7 +71,3 @@ class SnippetsTest(unittest.TestCase):
         errors = self.compile("#include <ringleader/future.h>\nringleader::Future<int> F() { co_return co_await F(); }")
         version = int(subprocess.check_output(["g++", "-dumpversion"], text=True).split(".")[0])
         self.assertRegex(errors, "GCC 12 miscompiles" if version < 13 else "^$")
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -12,8 +12,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import harness_path  # noqa: F401
-from cluster import BIN, Cluster, free_port, run_tests
+from cluster import BIN, Cluster, free_port
 
 ROOT = Path(__file__).resolve().parents[2]
 SEPARATOR = "-- end of step --"
@@ -66,7 +65,3 @@ class TutorialTest(unittest.TestCase):
         for (commands, shown), printed in zip(steps, result.stdout.split(f"{SEPARATOR}\n")):
             if shown:
                 self.assertEqual(printed, shown, commands)
-
-
-if __name__ == "__main__":
-    run_tests()

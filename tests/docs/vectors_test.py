@@ -4,8 +4,7 @@ import json
 import os
 import unittest
 
-import harness_path  # noqa: F401
-from cluster import BIN, Cluster, free_port, run_tests
+from cluster import BIN, Cluster, free_port
 from tutorial_test import run_script, tutorial_steps
 
 
@@ -51,7 +50,3 @@ class VectorsPageTest(unittest.TestCase):
             result = self.cluster.ringctl(*command.split(), check=False)
             self.assertNotEqual(result.returncode, 0, command)
             self.assertIn(cause, result.stderr)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -15,12 +15,9 @@ from pathlib import Path
 
 import yaml
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / "tests" / "cluster"))
-from cluster import run_tests  # noqa: E402
-from pods import PROGRAMS, Manifest, Pod, Pods, pods_of  # noqa: E402
+from pods import PROGRAMS, Manifest, Pod, Pods, pods_of
 
+ROOT = Path(__file__).resolve().parents[2]
 CHART = ROOT / "deploy" / "helm" / "ringleader"
 S3 = {"location": "s3://bucket/prefix", "endpoint": "http://127.0.0.1:1", "credentialsSecret": "s3"}
 SECURED = {"partitions": 4, "zones": ["a", "b", "c"], "backup": {"existingClaim": "backups"},
@@ -264,7 +261,6 @@ class RunningTest(unittest.TestCase):
         self.assertIn("ada", self.ringctl("get", "users", '{"id": "ada"}').stdout)
 
 
-if __name__ == "__main__":
+def setUpModule():
     if "RING_IN_NAMESPACES" not in os.environ:
         os.execvp("unshare", ["unshare", "--net", "--mount", "env", "RING_IN_NAMESPACES=1", sys.executable, *sys.argv])
-    run_tests()

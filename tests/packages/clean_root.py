@@ -4,7 +4,6 @@ import shutil
 import subprocess
 from pathlib import Path
 
-import harness_path  # noqa: F401
 from docker_engine import apt_proxy, mirror, output
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "DEBIAN_FRONTEND": "noninteractive", "LANG": "C.UTF-8"}

@@ -10,8 +10,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-import harness_path  # noqa: F401
-from cluster import Cluster, await_true, free_port, run_tests
+from cluster import Cluster, await_true, free_port
 from monitoring.metrics_test import APPLICATION_METRICS, dashboard_expressions, names_in
 from release_test import HERE, ROOT, ProjectTest
 from suite import install_packages
@@ -119,7 +118,3 @@ class ExamplesTest(ProjectTest):
     def test_the_javascript_passes_the_type_check(self) -> None:
         self.assertEqual(self.call("../node_modules/.bin/tsc", "--noEmit", "--strict", "--checkJs", "--skipLibCheck",
                                    "--types", "node", "--module", "nodenext", "--lib", "es2023", "chat.mjs"), "")
-
-
-if __name__ == "__main__":
-    run_tests()

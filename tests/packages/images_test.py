@@ -8,8 +8,6 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import harness_path  # noqa: F401
-from cluster import run_tests
 from compose_cluster import COMPOSE, await_that
 from docker_engine import Engine
 
@@ -57,7 +55,3 @@ class ImagesTest(unittest.TestCase):
         for name in services:
             self.assertEqual("pets" in self.compose("exec", "-T", name, "ringctl", "table", "list"), name in DURABLE)
         self.assertEqual([(self.folder / name / "node").stat().st_uid for name in ("new", "own")], [1000, 1234])
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -6,9 +6,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-import harness_path  # noqa: F401
 from clean_root import CleanRoot
-from cluster import run_tests
 from readme_test import example
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -94,7 +92,3 @@ class PackagesTest(unittest.TestCase):
         self.root.run("dpkg --purge ringleader")
         self.assertEqual(self.root.run("find /etc /usr/bin /usr/lib/systemd -name 'ring-*' -o -name ringleader"), "")
         self.assertEqual(self.root.run("stat -c %U /var/lib/ringleader/node/* | sort -u"), "ringleader\n")
-
-
-if __name__ == "__main__":
-    run_tests()

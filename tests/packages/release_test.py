@@ -15,9 +15,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
-import harness_path  # noqa: F401
 import redis
-from cluster import run_tests
 from glibc_root import GlibcRoot
 from links_test import links
 from suite import install_packages
@@ -228,7 +226,3 @@ class WheelTest(ProjectTest):
         for script, cause in (("ringleader.start('absent.yml')", "StartError: .*\n.*absent.yml"),
                               ("sys.platform = 'darwin'; ringleader.start()", "darwin-.*image ringleader-local")):
             self.assertRegex(self.call("venv/bin/python", "-c", f"import ringleader, sys; {script}", code=1), cause)
-
-
-if __name__ == "__main__":
-    run_tests()

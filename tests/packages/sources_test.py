@@ -7,9 +7,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-import harness_path  # noqa: F401
 import release_test
-from cluster import run_tests
 from release_test import HERE, ROOT
 from suite import install_packages
 
@@ -112,7 +110,3 @@ class SourcesTest(release_test.ProjectTest):
         self.assertIn(f"Version: {version}\n", self.call("venv/bin/python", "-m", "pip", "show", "ringleader"))
         self.assertEqual(json.loads((self.folder / "node_modules/ringleader/package.json").read_text())["version"],
                          version)
-
-
-if __name__ == "__main__":
-    run_tests()

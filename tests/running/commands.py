@@ -11,6 +11,7 @@ import signal
 import subprocess
 import tempfile
 import threading
+import time
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -18,9 +19,6 @@ OUR_COUNT = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$", re.M
 GTEST_PASSED = re.compile(r"^\[  PASSED  \] (\d+) tests?\.", re.M)
 GTEST_FAILED = re.compile(r"^\[  FAILED  \] (\d+) tests?, listed below", re.M)
 GTEST_SKIPPED = re.compile(r"^\[  SKIPPED \] (\d+) tests?, listed below", re.M)
-# What GoogleTest, unittest, the simulator and the sanitizers print at a failure, long before a command's summary.
-EARLY_FAILURE = re.compile(r"^\[  FAILED  \] |(^|\.\.\. )(FAIL|ERROR)$|^\d+ passed, [1-9]\d* failed|"
-                           r"ERROR: \w+Sanitizer|:\d+: runtime error: ", re.M)
 SANITIZER_OPTIONS = {"TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1", "UBSAN_OPTIONS": "print_stacktrace=1"}
 # The time that an interrupted command gets to remove its containers and to end its servers.
 CLEANUP_SECONDS_MAX = 60
@@ -39,6 +37,14 @@ class Counts:
 
     def __str__(self) -> str:
         return f"{self.passed} passed, {self.failed} failed" + (f", {self.skipped} skipped" if self.skipped else "")
+
+
+@dataclass
+class Ended:
+    """The outcome of one command."""
+    exit_code: int
+    output: str
+    processor_seconds: float = 0  # with those of the descendants that were waited for, so without containers
 
 
 def counts_of(output: str, exit_code: int) -> Counts:
@@ -67,31 +73,31 @@ class Launcher:
         """Interrupts the running commands, and makes every later one end at once."""
         self.stopped.set()
 
-    def run(self, words: list[str], seconds_max: int, niceness: int = 0, shows_output: bool = False) -> tuple[int, str]:
-        """Returns the exit code, and the output unless it is shown."""
+    def run(self, words: list[str], seconds_max: int, niceness: int = 0, shows_output: bool = False) -> Ended:
+        """Runs a command to its end. The outcome has no output if that is shown."""
         # A pipe would stay open for as long as a forgotten server of the command lives.
         with tempfile.TemporaryFile() as output:
             process = subprocess.Popen(["nice", "-n", str(niceness), *words], cwd=self.root, process_group=0,
                                        env=os.environ | SANITIZER_OPTIONS, stdin=subprocess.DEVNULL,
                                        stdout=None if shows_output else output, stderr=subprocess.STDOUT)
-            has_ended = self.await_end(process, seconds_max)
-            size = os.fstat(output.fileno()).st_size
-            if not has_ended:
+            processor_seconds = self.await_end(process, seconds_max)
+            if processor_seconds is None:
                 self.interrupt(process)
             output.seek(0)
-            if not has_ended and self.stopped.is_set():  # The interruption itself may make tests fail.
-                return 124, output.read(size).decode(errors="replace") + "\n"
             text = output.read().decode(errors="replace")
-        return (process.returncode, text) if has_ended else (124, f"{text}\nstopped after {seconds_max} s\n")
+        if processor_seconds is None:
+            return Ended(124, f"{text}\nstopped after {seconds_max} s\n")
+        return Ended(process.returncode, text, processor_seconds)
 
-    def await_end(self, process: subprocess.Popen[bytes], seconds_max: int) -> bool:
-        for _ in range(seconds_max):
-            if self.stopped.is_set():
-                break
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                process.wait(1)
-                return True
-        return False
+    def await_end(self, process: subprocess.Popen[bytes], seconds_max: int) -> float | None:
+        """Returns the processor time of the process, or None if it has not ended."""
+        deadline = time.monotonic() + seconds_max
+        while time.monotonic() < deadline and not self.stopped.wait(0.1):
+            pid, status, usage = os.wait4(process.pid, os.WNOHANG)
+            if pid:
+                process.returncode = os.waitstatus_to_exitcode(status)
+                return usage.ru_utime + usage.ru_stime
+        return None
 
     @staticmethod
     def interrupt(process: subprocess.Popen[bytes]) -> None:

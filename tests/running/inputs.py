@@ -90,7 +90,7 @@ class Inputs:
     def reached_by(self, words: list[str]) -> set[str]:
         reached: set[str] = set()
         waiting = self.named_in(" ".join(words))
-        # Without a module, a script such as tests/cluster/run finds the modules of a folder by itself.
+        # Without a module, a script such as tests/cluster/console/run may use any file of its folder.
         if not any(path.endswith("_test.py") for path in waiting):
             folders = {str(Path(path).parent) for path in waiting}
             waiting |= {path for path in self.scripts if any(path.startswith(f"{each}/") for each in folders)}

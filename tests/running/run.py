@@ -10,11 +10,9 @@ from running.commands import Counts, Launcher
 from running.ctest import unit_commands
 from running.history import History
 from running.inputs import Inputs, touch_backdated_files
-from running.rotation import turns_of
 from running.schedule import Job, Schedule
 from suites import Suite, folder_of
 
-SLOWEST_SHOWN = 10
 BUILD_SETTING = re.compile(r"^(?:RINGLEADER_\w+|CMAKE_BUILD_TYPE|CMAKE_CXX_COMPILER|CMAKE_CXX_FLAGS\w*):.*", re.M)
 # These variables select other programs or other cases.
 TEST_VARIABLE = re.compile(r"RING|REDIS_TEST_|LISTING_|GTEST_|DAMAGE_|CARELESS_|[AL]SAN_OPTIONS|(\w+_)?SEEDS?$")
@@ -32,11 +30,7 @@ def force_rebuild_of_backdated_files(root: Path) -> None:
 
 
 class Run:
-    def __init__(self, suites: list[Suite], launcher: Launcher, reuses: bool = True,
-                 seconds_max: float = math.inf) -> None:
-        """With `seconds_max`, the suites that rotate get only the time that the others leave."""
-        self.deadline = time.monotonic() + seconds_max
-        self.turns = turns_of(suites, launcher.root) if seconds_max < math.inf else {}
+    def __init__(self, suites: list[Suite], launcher: Launcher, reuses: bool = True) -> None:
         self.suites = suites
         self.launcher = launcher
         self.reuses = reuses
@@ -56,9 +50,9 @@ class Run:
             words.append("--fresh")  # A failed attempt may have chosen another generator.
         elif preset == "release":
             words = ["cmake", "-B", folder_of(preset)]  # It keeps its generator and settings, such as those of `quick`.
-        exit_code, output = self.launcher.run(words, 600)
-        print(output if exit_code != 0 else "", end="")
-        return exit_code == 0
+        ended = self.launcher.run(words, 600)
+        print(ended.output if ended.exit_code != 0 else "", end="")
+        return ended.exit_code == 0
 
     def inputs_of(self, job: Job) -> list[str]:
         return self.inputs.of(job.words, job.suite.reads_whole_tree)
@@ -76,7 +70,7 @@ class Run:
         for suite in self.suites:
             commands = suite.commands + unit_commands(suite, self.launcher.root)
             for words in commands:
-                job = Job(suite, words, suite.seconds / len(commands), self.turns.get(suite.name, 0))
+                job = Job(suite, words, suite.seconds / len(commands))
                 job.expected_seconds = self.history.seconds(job.name) or job.expected_seconds
                 self.digests[job] = self.digest_of(job)
                 if self.reuses and (passed := self.history.passed(job.name, self.digests[job])):
@@ -88,32 +82,38 @@ class Run:
             print(f"reused the passes of {reused} commands with {self.counts.passed} tests, whose inputs are "
                   "unchanged; --again runs them", flush=True)
 
+    def log_of(self, job: Job) -> Path:
+        folder = self.launcher.root / "build/test-logs"
+        folder.mkdir(parents=True, exist_ok=True)
+        return folder / (re.sub(r"\W+", "-", job.name)[:200] + ".log")
+
     def report(self, schedule: Schedule, job: Job, output: str) -> None:
         counts, seconds = job.counts, job.seconds or 0
         self.counts.add(counts)
         # The command may have read other content if a file changed during the run.
         is_pass = counts == Counts(counts.passed) and self.inputs.are_unchanged(self.inputs_of(job))
         self.history.record(job.name, seconds, self.digests[job] if is_pass else "", counts.passed)
+        self.log_of(job).write_text(output)
         ended = sum(each.seconds is not None for each in self.jobs)
         left = f"; about {minutes(schedule.seconds_left())} left" + (", and a build" if schedule.is_building else "")
         print(f"{output if counts.failed else ''}[{ended}/{len(self.jobs)}] {job.name}: {counts} in {seconds:.0f} s"
-              f"{left if ended < len(self.jobs) else ''}", flush=True)
+              f" ({job.processor_seconds:.0f} s of a processor){left if ended < len(self.jobs) else ''}", flush=True)
 
-    def summarize(self, seconds: float, is_out_of_time: bool) -> None:
-        ended = sorted((job for job in self.jobs if job.seconds is not None), key=lambda job: -(job.seconds or 0))
-        if ended:
-            print(f"\nThe run took {minutes(seconds)}. Its slowest commands:")
-        for job in ended[:SLOWEST_SHOWN]:
-            print(f"{job.seconds:6.0f} s  {job.name}")
-        for job in ended:
+    def print_times(self, schedule: Schedule, seconds: float) -> None:
+        print(f"\nThe run took {minutes(seconds)}. Minutes of each suite's commands, of their processor time, and "
+              "of that of its build:")
+        for suite in self.suites:
+            if jobs := [job for job in self.jobs if job.suite is suite and job.seconds is not None]:
+                times = (sum(job.seconds or 0 for job in jobs), sum(job.processor_seconds for job in jobs),
+                         schedule.build_seconds.get(suite.name, 0))
+                print(*(f"{each / 60:6.1f}" for each in times), f" {suite.name}")
+
+    def print_failures(self) -> None:
+        for job in self.jobs:
             if job.counts.failed:
-                print("\n  ".join([f"Failed: {job.name}", *job.failures]))
+                print("\n  ".join([f"Failed: {job.repetition}", *job.failures]))
         unfinished = [job for job in self.jobs if job.seconds is None]
-        if unfinished and is_out_of_time:
-            names = " ".join({job.suite.name: None for job in unfinished})
-            print(f"Not tested: the time ended before {len(unfinished)} commands of the rotation. To run them:\n"
-                  f"  tests/run {names}")
-        elif unfinished:
+        if unfinished:
             resumes = " The same command resumes." if self.reuses and all(self.digests.values()) else ""
             print(f"Stopped: {len(unfinished)} commands have not run, and count as failed.{resumes}")
             self.counts.failed += len(unfinished)
@@ -126,8 +126,8 @@ class Run:
         if not all(self.configure(preset) for preset in sorted({each.preset for each in self.suites if each.preset})):
             return Counts(failed=1)
         self.plan()
-        schedule: Schedule = Schedule(self.jobs, self.launcher,
-                                      lambda job, output: self.report(schedule, job, output), self.deadline)
+        schedule: Schedule = Schedule(self.jobs, self.launcher, lambda job, output: self.report(schedule, job, output))
         schedule.run()
-        self.summarize(time.monotonic() - started, schedule.is_out_of_time)
+        self.print_times(schedule, time.monotonic() - started)
+        self.print_failures()
         return self.counts

@@ -2,24 +2,21 @@
 
 One thread builds, in the order of the suites. Commands run in two lanes, the longest first. Those of real processes
 mostly wait, so several run for each core. The others keep a core busy, and run at the lowest priority, like the builds.
-
-Optional jobs come after the others. The schedule stops when only those remain, and their time is over.
 """
 
-import math
 import os
 import re
+import shlex
 import threading
 import time
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor, wait
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
-from running.commands import EARLY_FAILURE, Counts, Launcher, counts_of
-from running.rotation import CHANGED_EXTRA_SECONDS, CHANGED_TURN
+from running.commands import Counts, Ended, Launcher, counts_of
 from suites import Command, Suite, folder_of
 
-FAILURE = re.compile(r"^(?:FAIL: |ERROR: |\[  FAILED  \] |\w*Error: |stopped after ).{0,300}", re.M)
+FAILURE = re.compile(r"^(?:FAIL: |ERROR: |To repeat: |\[  FAILED  \] |\w*Error: |stopped after ).{0,300}", re.M)
 # A build yields the processor to the suites of real processes, so it may have to outlast the longest of them.
 BUILD_SECONDS_MAX = 14400
 IDLE = 19  # the niceness of work that keeps a core busy
@@ -31,15 +28,20 @@ class Job:
     suite: Suite
     words: Command
     expected_seconds: float
-    turn: int = 0  # above 0, the job is optional, and those with lower turns come first
     started: float | None = None  # by time.monotonic()
     seconds: float | None = None  # None until it has ended
+    processor_seconds: float = 0
     counts: Counts = field(default_factory=Counts)
     failures: list[str] = field(default_factory=list)  # lines of its output
 
     @property
     def name(self) -> str:
         return f"{self.suite.name}: " + " ".join(word for word in self.words if not word.endswith("python3"))
+
+    @property
+    def repetition(self) -> str:
+        """Returns the command that runs this job alone."""
+        return shlex.join(self.words)
 
     @property
     def targets(self) -> set[tuple[str, str]]:
@@ -60,18 +62,16 @@ def slots_of_lanes() -> dict[bool, int]:
 class Schedule:
     """Runs the jobs once. `on_end` gets each ended job with its output, from one thread at a time."""
 
-    def __init__(self, jobs: list[Job], launcher: Launcher, on_end: Callable[[Job, str], None],
-                 deadline: float = math.inf) -> None:
+    def __init__(self, jobs: list[Job], launcher: Launcher, on_end: Callable[[Job, str], None]) -> None:
         self.jobs = jobs
-        self.deadline = deadline  # by time.monotonic()
-        self.is_out_of_time = False
         self.launcher = launcher
         self.on_end = on_end
         self.slots = slots_of_lanes()
         self.changed = threading.Condition()
         # The following are guarded by `changed`.
-        self.waiting = sorted(jobs, key=lambda job: (job.turn, -job.expected_seconds))
+        self.waiting = sorted(jobs, key=lambda job: -job.expected_seconds)
         self.is_built: dict[tuple[str, str], bool] = {}  # by preset and target; False if the build has failed
+        self.build_seconds: dict[str, float] = {}  # of the processors, by suite
         self.is_building = any(job.targets for job in jobs)
 
     def run(self) -> None:
@@ -80,49 +80,24 @@ class Schedule:
             threads = [pool.submit(self.build), *(pool.submit(self.work, waits) for waits in lanes)]
             for thread in threads:
                 thread.add_done_callback(lambda done: self.launcher.stop() if done.exception() else None)
-            while wait(threads, 1).not_done:
-                self.stop_if_out_of_time()
             for thread in threads:
                 thread.result()
 
-    def is_too_late(self, job: Job) -> bool:
-        extra_seconds = CHANGED_EXTRA_SECONDS if job.turn <= CHANGED_TURN else 0
-        return job.turn > 0 and time.monotonic() >= self.deadline + extra_seconds
-
-    def has_spare_processors(self, turn: int) -> bool:
-        """Returns whether work of that turn would delay no required job, and none of the first turn before it.
-
-        Jobs that keep a core busy yield to any other, so they must have ended.
-        """
-        return all((job.started if job.suite.waits else job.seconds) is not None
-                   for job in self.jobs if job.turn < min(turn, CHANGED_TURN))
-
-    def stop_if_out_of_time(self) -> None:
-        with self.changed:
-            if all(job.seconds is not None or self.is_too_late(job) for job in self.jobs):
-                self.is_out_of_time = True
-                self.launcher.stop()
-
-    def await_spare_processors(self, turn: int) -> None:
-        with self.changed:
-            while not self.launcher.stopped.is_set() and not self.has_spare_processors(turn):
-                self.changed.wait(1)
-
     def build(self) -> None:
-        for last in {job.suite.name: job for job in sorted(self.jobs, key=lambda job: job.turn)}.values():
-            suite = last.suite
+        for suite in {job.suite.name: job.suite for job in self.jobs}.values():
             missing = {target for job in self.jobs if job.suite is suite for target in job.targets} - set(self.is_built)
             if not missing or suite.preset is None:
                 continue
-            self.await_spare_processors(last.turn)
             started = time.monotonic()
             words = ["env", f"BUILD_FOLDER={folder_of(suite.preset)}", "deploy/build", *(name for _, name in missing)]
-            is_built = self.launcher.run(words, BUILD_SECONDS_MAX, IDLE, shows_output=True)[0] == 0
+            ended = self.launcher.run(words, BUILD_SECONDS_MAX, IDLE, shows_output=True)
+            is_built = ended.exit_code == 0
             if self.launcher.stopped.is_set():
                 break
             with self.changed:
                 if (seconds := time.monotonic() - started) > 10 or not is_built:
                     print(f"build for {suite.name}: {'ok' if is_built else 'FAILED'} in {seconds:.0f} s", flush=True)
+                self.build_seconds[suite.name] = ended.processor_seconds
                 self.is_built |= dict.fromkeys(missing, is_built)
                 self.changed.notify_all()
         with self.changed:
@@ -130,16 +105,16 @@ class Schedule:
             self.changed.notify_all()
 
     def is_ready(self, job: Job) -> bool:
-        return not self.is_too_late(job) and self.has_spare_processors(job.turn) and job.targets <= set(self.is_built)
+        return job.targets <= set(self.is_built)
 
     def next_of(self, jobs: list[Job]) -> Job | None:
         """Returns the first of the waiting jobs that may start now."""
         running = [each for each in self.jobs if each.started is not None and each.seconds is None]
         # Exclusive jobs take turns, so together they may last longer than all the others.
-        for job in sorted(filter(self.is_ready, jobs), key=lambda each: (each.turn, not each.suite.exclusive)):
+        for job in sorted(filter(self.is_ready, jobs), key=lambda each: not each.suite.exclusive):
             if not any(take_turns(job.suite, each.suite) for each in running):
                 return job
-            if job.suite.alone:  # Later jobs would keep the lane busy until the time is over.
+            if job.suite.alone:  # Later jobs would keep the lane busy, and it would start last.
                 break
         return None
 
@@ -160,19 +135,18 @@ class Schedule:
     def work(self, waits: bool) -> None:
         while job := self.take(waits):
             started = time.monotonic()
-            exit_code, output = 1, "Error: its programs were not built\n"
+            ended = Ended(1, "Error: its programs were not built\n")
             if all(self.is_built[target] for target in job.targets):
                 # A command that yields the processor needs more time.
-                exit_code, output = self.launcher.run(job.words, job.suite.seconds_max * (1 if waits else 2),
-                                                      0 if waits else IDLE)
+                ended = self.launcher.run(job.words, job.suite.seconds_max * (1 if waits else 2), 0 if waits else IDLE)
             with self.changed:
                 self.changed.notify_all()
-                if exit_code != 0 and self.launcher.stopped.is_set() and not EARLY_FAILURE.search(output):
+                if ended.exit_code != 0 and self.launcher.stopped.is_set():
                     return
-                job.seconds = time.monotonic() - started
-                job.counts = counts_of(output, exit_code)
-                job.failures = FAILURE.findall(output)[:10]
-                self.on_end(job, output)
+                job.seconds, job.processor_seconds = time.monotonic() - started, ended.processor_seconds
+                job.counts = counts_of(ended.output, ended.exit_code)
+                job.failures = FAILURE.findall(ended.output)[:20]
+                self.on_end(job, ended.output)
 
     def seconds_left(self) -> float:
         """Estimates the time of the remaining commands, at the speed of those that have ended."""

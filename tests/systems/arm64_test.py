@@ -14,10 +14,9 @@ import unittest
 import zipfile
 from pathlib import Path
 
-import harness_path  # noqa: F401
 import redis
 import sysroot
-from cluster import BIN, ROOT, Cluster, await_true, run_tests
+from cluster import BIN, ROOT, Cluster, await_true
 
 EMULATE = f"{ROOT}/tests/systems/emulate"
 BUILD = Path(ROOT, "build-arm64")
@@ -237,7 +236,3 @@ class SimulatorTest(unittest.TestCase):
                 traces = [re.findall(r"trace (\w+)", output(*program, "--world", world, "--seed", "1"))
                           for program in ([f"{BIN}/ring-sim"], [EMULATE, f"{BUILD}/bin/ring-sim"])]
                 self.assertEqual(traces[0][0], traces[1][0])
-
-
-if __name__ == "__main__":
-    run_tests()

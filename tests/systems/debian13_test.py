@@ -10,9 +10,8 @@ import subprocess
 import unittest
 from pathlib import Path
 
-import harness_path  # noqa: F401
 from clean_root import ENVIRONMENT, CleanRoot
-from cluster import ROOT, run_tests
+from cluster import ROOT
 
 FOLDER = Path(ROOT, "build/debian13")
 USER = "setpriv --reuid=4321 --regid=4321 --clear-groups env HOME=/tmp"
@@ -59,7 +58,3 @@ class Debian13Test(unittest.TestCase):
         (command,) = re.findall(r"^  sudo (.*)$", self.call(f"{USER} tests/run", code=1), re.M)
         self.call(command, online=True)
         self.assertRegex(self.call(f"{USER} tests/run"), r"\n\d+ passed, 0 failed")
-
-
-if __name__ == "__main__":
-    run_tests()

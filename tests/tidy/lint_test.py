@@ -1,13 +1,11 @@
 """Protects tests/tidy/lint.py: each linter reports a fault in a new file, and only old files are exempt."""
 
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 from unittest import mock
 
-sys.dont_write_bytecode = True
-import lint  # noqa: E402  (beside this file)
+import lint
 
 
 class LintTest(unittest.TestCase):
@@ -91,10 +89,3 @@ class LintTest(unittest.TestCase):
         self.assertNotIn("tests/tidy/tidy.py", lint.new_paths())
         gone = sorted(path for path in lint.exempt_paths() if not (lint.ROOT / path).exists())
         self.assertEqual(gone, [], "rename or remove these lines in tests/tidy/lint_exempt.txt")
-
-
-if __name__ == "__main__":
-    result = unittest.main(exit=False, verbosity=0).result
-    failed = len(result.failures) + len(result.errors)
-    print(f"{result.testsRun - failed} passed, {failed} failed")
-    sys.exit(1 if failed else 0)

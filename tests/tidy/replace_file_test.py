@@ -3,15 +3,12 @@
 import os
 import stat
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
+
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/cluster"))
-from cluster import run_tests  # noqa: E402
 
 
 class ReplaceFileTest(unittest.TestCase):
@@ -83,7 +80,3 @@ class ReplaceFileTest(unittest.TestCase):
                               'replace_file /dev/stdout echo out; stat -c %F link dangling pipe /dev/null')
         self.assertEqual(printed, "pipe\nout\nsymbolic link\nsymbolic link\nfifo\ncharacter special file\n")
         self.assertEqual((self.target.read_text(), (self.folder / "absent").read_text()), ("link\n", "dangling\n"))
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -4,24 +4,20 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/cluster"))
-from cluster import await_true, run_tests  # noqa: E402
+from cluster import await_true
 
+ROOT = Path(__file__).resolve().parents[2]
 SUITES = '''
-QUICK = []
 SUITES = [Suite("scripts", "", scripts("made", "first second manual"), 1, preset=None, waits=True),
           Suite("unit", "", [], 1, units=Units(without="slow")),
           Suite("whole", "", [["sh", "note", "whole"]], 1, preset=None, reads_whole_tree=True),
           Suite("later", "", [["sh", "note", "later"]], 1, tier=FULL, preset=None),
           Suite("special", "", [["sh", "build/special"]], 1, tier=ALL, preset=None, exclusive=True, waits=True,
-                group="soak", own_files=["source"])]
+                group="soak")]
 '''
 NOTE = 'import os\nos.system("sh note {}")\n'
 FILES = {
@@ -30,6 +26,7 @@ FILES = {
     "source.cc": "",
     "README.md": "",
     "deploy/install-packages": "#!/bin/sh\n",
+    "tests/one": '#!/bin/sh\nexec python3 "$@"\n',
     "unit": "#!/bin/sh\nsh note unit\n",
     "CMakeLists.txt": "project(made NONE)\nadd_custom_target(unit_made COMMAND test ! -e broken "
                       "COMMAND install -D ${CMAKE_SOURCE_DIR}/unit bin/tests/unit_made)\nenable_testing()\n"
@@ -62,7 +59,7 @@ class RunnerTest(unittest.TestCase):
         for path in ("tests/run", "tests/runner.py", "tests/suites.py", "deploy/build"):
             shutil.copy(ROOT / path, self.root / path)
         shutil.copytree(ROOT / "tests/running", self.root / "tests/running")
-        definitions = (ROOT / "tests/suites.py").read_text().split("\nQUICK = ")[0]
+        definitions = (ROOT / "tests/suites.py").read_text().split("\nSUITES = ")[0]
         (self.root / "tests/suites.py").write_text(definitions + SUITES)
         subprocess.run(["git", "init", "-q"], cwd=self.root, check=True)
 
@@ -82,7 +79,7 @@ class RunnerTest(unittest.TestCase):
 
     def test_a_command_runs_again_exactly_if_one_of_its_inputs_has_changed(self):
         self.assertEqual(self.finish(self.start()), EVERY)
-        self.assertRegex(self.output, r"(?s)\[1/5\] .* left.*slowest commands:(\n +\d+ s  [^\n]+){5}")
+        self.assertRegex(self.output, r"(?s)\[1/5\] .* left.*its build:(\n( +[\d.]+){3}  \w+){3}")
         self.assertEqual(self.finish(self.start()), set())
         self.assertIn("reused the passes of 5 commands", self.output)
         for path, repeated in (("source.cc", EVERY), ("new.h", EVERY), ("deploy/build", EVERY),
@@ -145,51 +142,10 @@ class RunnerTest(unittest.TestCase):
         (self.build / "special").write_text("sh note special")
         self.assertEqual(self.finish(self.start("--all"), "14 passed, 0 failed"), {"special"})
 
-    def commit(self, date):
-        subprocess.run("git add . && git -c user.name=test -c user.email=test@localhost commit -q --allow-empty -m x",
-                       shell=True, cwd=self.root, check=True, env={**os.environ, "GIT_COMMITTER_DATE": f"{date}T12:00"})
-
-    def test_a_time_limit_leaves_out_only_suites_that_rotate_and_changed_ones_last(self):
-        (self.build / "special").write_text("sh note special")
-        late = ("--all", "--again", "--minutes=0")
-        self.finish(self.start(*late), "14 passed, 0 failed")  # Without a history, any file may have changed.
-        self.commit("2020-01-01")
-        self.commit("2020-01-02")
-        self.assertEqual(self.finish(self.start(*late), "12 passed, 0 failed"), EVERY | {"later"})
-        self.assertRegex(self.output, "Not tested: .*\n  tests/run special\n")
-        (self.root / "source.cc").write_text("changed")
-        self.finish(self.start(*late), "14 passed, 0 failed")
-        self.commit("2020-01-03")
-        self.finish(self.start(*late), "14 passed, 0 failed")
-        self.finish(self.start("--all", "--again", "--minutes=-15"), "12 passed, 0 failed")
-        self.assertIn("Not tested", self.output)
-        self.finish(self.start(*late, CHANGES_SINCE="HEAD"), "12 passed, 0 failed")
-        (self.build / "special.count").write_text("0 passed, 1 failed")
-        self.finish(self.start("--all", "--again", "--minutes=60", CHANGES_SINCE="HEAD"), "12 passed, 1 failed")
-
-    def test_the_suites_of_any_file_follow_the_required_ones_and_lead_the_rotation(self):
-        with open(self.root / "tests/suites.py", "a") as suites:
-            suites.write("""
-SUITES = [Suite(name, "", [["sh", "-c", f"sleep {seconds}; sh note {name}"]], 1, preset=None, own_files=own)
-          for seconds, (name, own) in enumerate([("changed", ["source"]), ("any", ANY_FILE), ("required", None)])]""")
-        self.finish(self.start("--minutes=60"), "6 passed, 0 failed")
-        self.assertEqual((self.build / "ran").read_text().split(), ["required", "any", "changed"])
-        self.assertEqual(self.finish(self.start("--again", "--minutes=-15"), "2 passed, 0 failed"), {"required"})
-
-    def test_a_failure_counts_if_it_came_before_the_time_limit_interrupted_its_command(self):
-        with open(self.root / "tests/suites.py", "a") as suites:
-            suites.write("""
-import time
-clock = time.monotonic
-time.monotonic = lambda: clock() + 7200 * (ROOT / "build/late").exists()""")
-        for line, failed in (("test_a (A.test_a) ... ok", 0), ("test_a (A.test_a) ... FAIL", 1),
-                             ("[  FAILED  ] A.B (1 ms)", 1), ("0 passed, 1 failed", 1),
-                             ("==7==ERROR: AddressSanitizer: heap-use-after-free", 1)):
-            (self.build / "late").unlink(missing_ok=True)
-            (self.build / "special").write_text(f"trap 'echo ERROR; exit 1' INT; echo '{line}'; touch build/late\n"
-                                                "while sleep 1; do :; done")
-            self.finish(self.start("special", "later", "--minutes=60"), f"2 passed, {failed} failed")
-            self.assertIn(line if failed else "Not tested", self.output)
+    def test_a_failure_names_the_command_that_repeats_it(self):
+        (self.build / "first.count").write_text("0 passed, 1 failed")
+        self.finish(self.start("scripts"), "4 passed, 1 failed")
+        self.assertIn("\nFailed: tests/one tests/made/first_test.py\n", self.output)
 
     def test_a_run_under_nohup_survives_a_hangup(self):
         self.addCleanup(signal.signal, signal.SIGHUP, signal.signal(signal.SIGHUP, signal.SIG_IGN))
@@ -229,7 +185,3 @@ SUITES = [Suite(name, "", [["flock", "--nonblock", lock, "build", "sh", "-c", f"
           for name, lock in zip("abcd", ["--exclusive", "--shared"] * 2)]""")
         self.finish(self.start(), "8 passed, 0 failed")
         self.assertEqual((self.build / "ran").read_text().split(), list("abcd"))
-
-
-if __name__ == "__main__":
-    run_tests()

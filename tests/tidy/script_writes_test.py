@@ -6,15 +6,11 @@ A line on which nothing relies later, or which cannot use the function, gives it
 
 import re
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/cluster"))
-from cluster import run_tests  # noqa: E402
 
+ROOT = Path(__file__).resolve().parents[2]
 EXEMPT = {"deploy/replace-file.sh": "it is the function", "deploy/docker/take-programs": "it fills a layer of an image",
           "client/python/generate-stubs": "it edits the output of protoc"}
 SCRIPT = re.compile(rb"#!.*\b(ba|da)?sh\b|# shellcheck shell=")
@@ -73,7 +69,3 @@ class ScriptWritesTest(unittest.TestCase):
             cat <<END
             a > b
             END"""), [])
-
-
-if __name__ == "__main__":
-    run_tests()

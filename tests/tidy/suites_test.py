@@ -4,17 +4,13 @@ import itertools
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-ROOT = Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests"), str(ROOT / "tests/cluster")]
-from cluster import run_tests  # noqa: E402
-from suites import GROUPS, QUICK, RUN, SUITES, Tier  # noqa: E402
+from suites import GROUPS, SUITES, Tier
 
+ROOT = Path(__file__).resolve().parents[2]
 # Debian does not package helm.
 RUN_BY_HAND = {"tests/kubernetes/chart_test.py"}
 
@@ -34,15 +30,13 @@ class SuitesTest(unittest.TestCase):
     def test_every_test_file_has_a_suite(self) -> None:
         commands = "".join(" ".join(words) + "\n" for suite in SUITES for words in suite.commands)
         found = subprocess.check_output(["git", "ls-files", "tests/*_test.py", "tests/*_test.sh"], cwd=ROOT, text=True)
-        unused = {str(path) for path in map(Path, found.split())
-                  if not re.search(rf"{path}|{RUN} {path.parent.name}( {path.stem})?\n", commands)}
+        unused = {path for path in found.split() if path not in commands}
         self.assertEqual(unused, RUN_BY_HAND)
 
     def test_a_whole_run_installs_the_packages_of_every_suite(self) -> None:
         self.assertEqual(packages_of(*{group for suite in SUITES for group in suite.groups()}), packages_of("test"))
 
     def test_small_suites_install_little(self) -> None:
-        self.assertEqual(packages_of(*(group for suite in QUICK for group in suite.groups())), packages_of())
         tidy = next(suite for suite in SUITES if suite.name == "tidy")
         self.assertEqual(packages_of(*tidy.groups()), {"acl", "clang-format", "git"})
 
@@ -52,7 +46,6 @@ class SuitesTest(unittest.TestCase):
         self.assertEqual({suite.preset for suite in default}, {"release"})
         packages = packages_of(*{group for suite in default for group in suite.groups()})
         self.assertEqual(packages - packages_of(), {"python3-boto3", "python3-redis"})
-        self.assertNotIn(RUN, [words[0] for suite in default for words in suite.commands], "it installs from npm")
 
     def test_every_unit_test_program_runs_once_in_each_build(self) -> None:
         declared = "".join(path.read_text() for path in ROOT.glob("tests/**/CMakeLists.txt"))
@@ -65,14 +58,10 @@ class SuitesTest(unittest.TestCase):
             self.assertEqual(len(chosen), 1, f"{name} runs in {chosen}")
 
     def test_no_two_suites_share_a_name(self) -> None:
-        self.assertEqual(len({suite.name for suite in QUICK + SUITES}), len(QUICK + SUITES))
+        self.assertEqual(len({suite.name for suite in SUITES}), len(SUITES))
 
     def test_every_slow_suite_has_a_group(self) -> None:
         self.assertEqual({suite.group for suite in SUITES if suite.tier == Tier.ALL or suite.group}, set(GROUPS))
-
-    def test_the_own_files_of_each_suite_exist(self) -> None:
-        listed = "\n" + subprocess.check_output(["git", "ls-files"], cwd=ROOT, text=True)
-        self.assertEqual([path for suite in SUITES for path in suite.own_files or [] if f"\n{path}" not in listed], [])
 
     def test_nothing_is_built_beside_the_tests_that_build(self) -> None:
         targets = [target for suite in SUITES if suite.preset == "release"
@@ -110,7 +99,3 @@ class SuitesTest(unittest.TestCase):
                 self.assertEqual(listed.split(), left)
             self.assertIn("stop redis-server.service", Path(folder, "asked").read_text())
             self.assertNotIn("mine", Path(folder, "asked").read_text())
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -2,14 +2,10 @@
 
 import datetime
 import re
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-from support_dates import ROOT, ending_soon, listed_versions  # noqa: E402
+from support_dates import ROOT, ending_soon, listed_versions
 
-sys.path.append(str(ROOT / "tests/cluster"))
-from cluster import run_tests  # noqa: E402
 
 # A patch release changes neither the table nor the end of the support.
 USE = re.compile(r"(?:FROM|image:|container:) (?:\$\{\w+:-)?(?!ringleader)([a-z][\w/]*:(?:[a-z]+|\d+\.\d+))"
@@ -28,7 +24,3 @@ class SupportDatesTest(unittest.TestCase):
         first = min(filter(None, listed_versions().values()))
         self.assertEqual(ending_soon(first - datetime.timedelta(days=365)), [])
         self.assertIn(str(first), " ".join(ending_soon(first - datetime.timedelta(days=90))))
-
-
-if __name__ == "__main__":
-    run_tests()

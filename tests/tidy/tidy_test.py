@@ -1,12 +1,10 @@
 """Protects tests/tidy/tidy.py: each rule must find what it is for, and pass what is right."""
 
 import os
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-import tidy  # noqa: E402  (found beside this file)
+import tidy
 
 
 def findings(rule, path, text):
@@ -78,10 +76,3 @@ class TidyTest(unittest.TestCase):
         self.assertTrue(findings(tidy.check_finished, "a.cc", "// TO" + "DO: later"))
         self.assertTrue(findings(tidy.check_guard, "common/a.h", "#ifndef A_H"))
         self.assertFalse(findings(tidy.check_guard, "common/a.h", "#ifndef RINGLEADER_COMMON_A_H_"))
-
-
-if __name__ == "__main__":
-    result = unittest.main(exit=False, verbosity=0).result
-    failed = len(result.failures) + len(result.errors)
-    print(f"{result.testsRun - failed} passed, {failed} failed")
-    sys.exit(1 if failed else 0)

@@ -1,15 +1,11 @@
 """Protects the name of a release: it follows the cluster version, and every package and the manual have it."""
 
 import re
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/cluster"))
-from cluster import run_tests  # noqa: E402
 
+ROOT = Path(__file__).resolve().parents[2]
 PLACES = {"client/python/pyproject.toml": r'(?m)^version = "(.*)"',
           "client/javascript/package.json": r'"version": "(.*)"',
           "deploy/helm/ringleader/Chart.yaml": r"(?m)^(?:version|appVersion): (.*)",
@@ -34,7 +30,3 @@ class VersionsTest(unittest.TestCase):
         for path, pattern in PLACES.items():
             self.assertEqual(set(found_in(path, pattern)), {self.version}, path)
         self.assertIn(self.version, found_in("docs/operations/upgrading.md", r"(?m)^\| `([\d.]+)"))
-
-
-if __name__ == "__main__":
-    run_tests()

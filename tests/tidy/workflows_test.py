@@ -2,16 +2,13 @@
 
 import re
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
+from suite import conda_package
+from suites import GROUPS
+
 ROOT = Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests"), str(ROOT / "tests/cluster")]
-from cluster import run_tests  # noqa: E402
-from suite import conda_package  # noqa: E402
-from suites import GROUPS  # noqa: E402
 
 
 class WorkflowsTest(unittest.TestCase):
@@ -22,7 +19,3 @@ class WorkflowsTest(unittest.TestCase):
 
     def test_every_group_runs_weekly(self):
         self.assertEqual(re.findall(r"- --group (\S+)", (ROOT / ".github/workflows/tests.yml").read_text()), GROUPS)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -10,7 +10,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
-from secured import BIN, Cluster, SecuredTest, await_true, run_tests
+from secured import BIN, Cluster, SecuredTest, await_true
 
 AUTHORITY_KEY = rsa.generate_private_key(65537, 2048)
 LEAF_KEY = rsa.generate_private_key(65537, 2048)
@@ -109,7 +109,3 @@ class CertificatesTest(SecuredTest):
         before = Path(old, "client/identity.pem").read_bytes()
         self.assertIn("does not trust", self.cluster.ringctl("security", "renew", old, check=False).stderr)
         self.assertEqual(Path(old, "client/identity.pem").read_bytes(), before)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -4,14 +4,11 @@ import dataclasses
 import itertools
 import os
 import re
-import sys
 from typing import Any
 
-from secured import (KEY_BYTES, Cluster, Keys, SecuredTest, Statement, allow, await_true, deny, policy, protoc,
-                     run_tests, table_arn)
+from secured import KEY_BYTES, Cluster, Keys, SecuredTest, Statement, allow, await_true, deny, policy, protoc, table_arn
 
-sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "jobs"))
-from s3_server import BUCKET, S3, Fault, faulty_s3_server  # noqa: E402
+from s3_server import BUCKET, S3, Fault, faulty_s3_server
 
 PERMISSION_DENIED = 7
 SOURCE, BACKUPS, TARGET = table_arn("secret"), table_arn("secret/backup/*"), table_arn("copy*")
@@ -208,7 +205,3 @@ class CopiesTest(SecuredTest):
                    lambda: "the backup cannot be restored")
         found = self.call(self.root, "GetResourcePolicy", ResourceArn=table_arn("restored"))
         self.assertEqual(found["outcome"], "PolicyNotFoundException")
-
-
-if __name__ == "__main__":
-    run_tests()

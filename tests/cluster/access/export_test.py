@@ -1,6 +1,6 @@
 """`ringctl export` needs the right to scan the table, and a snapshot shows nothing beyond that."""
 
-from secured import SecuredTest, allow, deny, protoc, run_tests, table_arn
+from secured import SecuredTest, allow, deny, protoc, table_arn
 
 OK = 0
 
@@ -35,7 +35,3 @@ class ExportRightsTest(SecuredTest):
         self.assertNotIn("has ended", self.call_snapshot("ReadSnapshot", 'table: "secret" request_id: 7')[1])
         self.assertIn("has ended", self.call_snapshot("ReadSnapshot", 'table: "public" request_id: 7')[1])
         self.assertNotEqual(self.call_snapshot("BeginSnapshot", 'table: "ringleader:redis"')[0], OK)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -8,20 +8,7 @@ import re
 import time
 from typing import Any
 
-from secured import (
-    ACCOUNT,
-    ROOT,
-    Keys,
-    SecuredTest,
-    allow,
-    await_true,
-    error_of,
-    policy,
-    run_tests,
-    table_arn,
-    totp,
-    trust,
-)
+from secured import ACCOUNT, ROOT, Keys, SecuredTest, allow, await_true, error_of, policy, table_arn, totp, trust
 
 KEY = {"id": {"S": "a"}}
 
@@ -394,7 +381,3 @@ class FailoverTest(SecuredTest):
             lambda: self.ringctl(keys, "--route", "direct", "scan", "pets").returncode == 0,
             lambda: "the user is not served again",
         )
-
-
-if __name__ == "__main__":
-    run_tests()

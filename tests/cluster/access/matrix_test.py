@@ -11,8 +11,7 @@ import subprocess
 import urllib.parse
 from typing import Any
 
-from secured import (ACCOUNT, BIN, KEY_BYTES, ROOT, Keys, SecuredTest, allow, deny, policy, protoc, run_tests,
-                     table_arn, trust)
+from secured import ACCOUNT, BIN, KEY_BYTES, ROOT, Keys, SecuredTest, allow, deny, policy, protoc, table_arn, trust
 
 OK, PERMISSION_DENIED, UNAUTHENTICATED = 0, 7, 16
 SESSION, RELAY, RELAYED = (f"cache.v1.Cache/{name}" for name in ("Session", "Relay", "RelayedSession"))
@@ -481,7 +480,3 @@ class MatrixTest(SecuredTest):
                 )
                 with self.subTest(action=action, caller=name):
                     self.assertIn(f"<{action}Result>" if is_allowed else f"<Code>{errors[name]}</Code>", answer)
-
-
-if __name__ == "__main__":
-    run_tests()

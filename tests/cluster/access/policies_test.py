@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from secured import Keys, SecuredTest, allow, await_true, deny, error_of, policy, run_tests, table_arn, trust
+from secured import Keys, SecuredTest, allow, await_true, deny, error_of, policy, table_arn, trust
 
 DENIED = "AccessDeniedException"
 SCORES = {"TableName": "GameScores"}
@@ -248,7 +248,3 @@ class PolicyTest(SecuredTest):
         full = Keys.of(user.assume_role(RoleArn=arn, RoleSessionName="next")["Credentials"])
         ask(f"credentials {full.key_id} {full.secret} {full.token}")
         self.fill(ask)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -2,7 +2,7 @@
 
 import json
 
-from secured import Keys, SecuredTest, allow, run_tests
+from secured import Keys, SecuredTest, allow
 
 ADDITION = json.dumps({"TableName": "counters", "Key": {"id": {"S": "a"}}, "UpdateExpression": "ADD n :one",
                        "ExpressionAttributeValues": {":one": {"N": "1"}}, "ReturnValues": "ALL_NEW"})
@@ -22,7 +22,3 @@ class ReceiptsTest(SecuredTest):
         self.assertEqual([self.add(ada, 1), self.add(bob, 2), self.add(rotated, 2)], ["1", "2", "1"])
         self.iam.delete_user_policy(UserName="ada", PolicyName="own")
         self.assertEqual(self.add(ada, 3), "AccessDeniedException")
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -1,14 +1,11 @@
 """Protects that a folder of secrets stays out of git, and that replacing a secret leaves its access as it was."""
 
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, run_tests  # noqa: E402
+from cluster import BIN
 
 
 class SecretsTest(unittest.TestCase):
@@ -46,7 +43,3 @@ class SecretsTest(unittest.TestCase):
         self.shell("ringctl security add-key keys/master.keys; ringctl security renew keys")
         self.assertEqual(self.shell(f"getfacl {files}"), access)
         self.assertFalse(set(contents) & set(self.shell(f"cksum {files}").splitlines()))
-
-
-if __name__ == "__main__":
-    run_tests()

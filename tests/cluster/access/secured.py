@@ -8,7 +8,6 @@ import json
 import os
 import ssl
 import subprocess
-import sys
 import time
 import unittest
 import urllib.error
@@ -23,10 +22,9 @@ import botocore.config
 import botocore.credentials
 import botocore.exceptions
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from cluster import BIN, ROOT, Cluster, await_true, free_port, run_tests  # noqa: E402
+from cluster import BIN, ROOT, Cluster, await_true, free_port
 
-__all__ = ["BIN", "Cluster", "await_true", "run_tests"]
+__all__ = ["BIN", "Cluster", "await_true"]
 os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
 
 ACCOUNT = "123456789012"

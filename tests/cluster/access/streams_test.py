@@ -2,7 +2,7 @@
 
 import json
 
-from secured import SecuredTest, allow, await_true, deny, error_of, policy, run_tests, table_arn
+from secured import SecuredTest, allow, await_true, deny, error_of, policy, table_arn
 
 DENIED = "AccessDeniedException"
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
@@ -95,7 +95,3 @@ class StreamAccessTest(SecuredTest):
         self.assertEqual(set(confined.scan(**scan)["Items"][0]), {"id", "at", "kind"})
         self.assertEqual(error_of(confined.scan, **scan, Select="ALL_ATTRIBUTES"), DENIED)
         self.assertEqual(error_of(confined.scan, **scan, ProjectionExpression="secret"), DENIED)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -3,8 +3,7 @@
 import json
 from typing import Any
 
-from secured import (ACCOUNT, Keys, SecuredTest, Statement, allow, await_true, deny, error_of, policy, protoc,
-                     run_tests, table_arn)
+from secured import ACCOUNT, Keys, SecuredTest, Statement, allow, await_true, deny, error_of, policy, protoc, table_arn
 
 DENIED = "AccessDeniedException"
 OWN_TENANT = {"StringEquals": {"aws:ResourceTag/tenant": "${aws:PrincipalTag/tenant}"}}
@@ -247,7 +246,3 @@ class TenantsTest(SecuredTest):
         self.assertEqual((matched["SourcePolicyId"], matched["Statement"]), ("user_asker_own", statements[1]))
         text = policy(*statements)[matched["StartPosition"]["Column"] - 1:matched["EndPosition"]["Column"]]
         self.assertEqual(json.loads(text), statements[1])
-
-
-if __name__ == "__main__":
-    run_tests()

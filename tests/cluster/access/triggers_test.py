@@ -3,8 +3,7 @@
 import json
 import time
 
-from secured import (ACCOUNT, Keys, SecuredTest, allow, await_true, deny, error_of, free_port, policy, run_tests,
-                     table_arn, trust)
+from secured import ACCOUNT, Keys, SecuredTest, allow, await_true, deny, error_of, free_port, policy, table_arn, trust
 
 from gateways.gateway_process import Gateway
 
@@ -113,7 +112,3 @@ class TriggersTest(SecuredTest):
         client.delete_event_source_mapping(UUID=uuid)
         audit = ["--output", "json", "audit", "--user", "mapper", "--event", "DeleteEventSourceMapping"]
         self.assertEqual(len(json.loads(self.ringctl(self.root, *audit).stdout)["Records"]), 1)
-
-
-if __name__ == "__main__":
-    run_tests()

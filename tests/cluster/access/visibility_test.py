@@ -1,6 +1,6 @@
 """Protects the tags and the resource policies of tables from native clients that may not read them."""
 
-from secured import Keys, SecuredTest, allow, deny, policy, protoc, run_tests, table_arn
+from secured import Keys, SecuredTest, allow, deny, policy, protoc, table_arn
 
 TAG, POLICY = b"private-tag", b"PrivateStatement"
 
@@ -29,7 +29,3 @@ class VisibilityTest(SecuredTest):
         for action, expected in (("GetItem", set()), ("ListTagsOfResource", {TAG}), ("GetResourcePolicy", {POLICY})):
             keys = self.create_user(action, allow(["dynamodb:DescribeTable", f"dynamodb:{action}"]))
             self.assertEqual(self.shown(keys, "DescribeTable", request), expected, action)
-
-
-if __name__ == "__main__":
-    run_tests()

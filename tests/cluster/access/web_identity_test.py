@@ -18,7 +18,7 @@ from typing import Any
 import botocore.session
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa, utils
-from secured import Cluster, Keys, SecuredTest, allow, await_true, error_of, policy, run_tests, table_arn
+from secured import Cluster, Keys, SecuredTest, allow, await_true, error_of, policy, table_arn
 
 RSA_KEY = rsa.generate_private_key(65537, 2048)
 WEAK_KEY = rsa.generate_private_key(65537, 1024)
@@ -287,7 +287,3 @@ class SystemAuthorityTest(SecuredTest):
         self.cluster.start("coordinator-0")
         self.cluster.await_health(120)
         await_true(120, lambda: outcomes() == ["ok", "ok"], outcomes)
-
-
-if __name__ == "__main__":
-    run_tests()

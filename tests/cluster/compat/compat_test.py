@@ -14,16 +14,13 @@ killed during transfers between the items of `accounts`, and while a lock had a 
 import base64
 import json
 import subprocess
-import sys
 import unittest
 import urllib.request
 import uuid
 from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, await_true, run_tests  # noqa: E402
+from cluster import Cluster, await_true
 
 ARCHIVE = Path(__file__).parent / "cluster-0fd7fb2.tar.xz"
 TABLES = ["blobs", "empty", "orders"]
@@ -115,7 +112,3 @@ class CompatTest(unittest.TestCase):
                                                   "echo $RINGLEADER_LOCK_TOKEN").stdout))
                 self.assertGreater(tokens[-1], tokens[-2])
             await_true(120, put_and_count_receipts, lambda: "no write leaves a receipt")
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -8,15 +8,12 @@ import json
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, run_tests  # noqa: E402
+from cluster import BIN, Cluster, await_true
 
 ARCHIVES = [Path(__file__).with_name(f"killed-{commit}.tar.xz") for commit in ("ab4f869", "53747ac", "93e9c44")]
 
@@ -102,7 +99,3 @@ class KilledTest(StoredClusterTest):
             cluster.start("node-2")
             cluster.await_health(120)
             self.assert_whole(cluster, {**expected, "nodes": [*expected["nodes"], "4"]})
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -15,10 +15,9 @@ import threading
 from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path += [str(Path(__file__).resolve().parents[1] / folder) for folder in ("", "dynamodb")]
-from cluster import await_true  # noqa: E402
-from endpoint import GatewayCluster, definitions, key_schema  # noqa: E402
+import harness_path  # noqa: F401
+from cluster import await_true
+from endpoint import GatewayCluster, definitions, key_schema
 
 ACCOUNTS, BALANCE, ITEMS = 20, 100, 3000
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}

@@ -4,13 +4,10 @@ RING_TEST_OLD_BIN names a folder with the programs of such a release. Without it
 """
 
 import os
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, run_tests  # noqa: E402
+from cluster import BIN, Cluster, await_true
 
 OLD_BIN = os.environ.get("RING_TEST_OLD_BIN", f"{BIN}/claimed")
 WAYS = r"release 0\.11\.0 and run `ringctl cluster version --raise --to 11`, or stop all servers"
@@ -76,7 +73,3 @@ class UnsupportedTest(unittest.TestCase):
             cluster.start("node-2")
             cluster.await_health(120)
             self.assertEqual(cluster.status()["cluster_version"], 11)
-
-
-if __name__ == "__main__":
-    run_tests()

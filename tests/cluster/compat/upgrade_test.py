@@ -1,17 +1,13 @@
 """Protects upgrades of a running cluster: process by process under checked load, back as long as the cluster's version
 is not raised, and no way back afterwards. The programs are today's, but claim to be older or newer builds
-(common/process/cluster_version.h). Closing line: `N passed, N failed`."""
+(common/process/cluster_version.h)."""
 
 import subprocess
-import sys
 import time
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, run_tests  # noqa: E402
-from history import History  # noqa: E402
+from cluster import BIN, Cluster, await_true
+from history import History
 
 OLD, NEW, NEWER = "11-11", "11-12", "12-13"
 
@@ -117,7 +113,3 @@ class UpgradeTest(unittest.TestCase):
             self.assertEqual(late.returncode, 2)
             self.assertIn("this build runs cluster versions 11 to 11, and the cluster is at version 12",
                           late.stdout + late.stderr)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -1,15 +1,11 @@
 """Protects the operator's view of caching clients, the release of leases at an exit, and a fleet's recovery."""
 
 import json
-import sys
 import time
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, await_true, run_tests  # noqa: E402
-from fleet import WAIT_S, Fleet  # noqa: E402
+from cluster import Cluster, await_true
+from fleet import WAIT_S, Fleet
 
 
 class FleetTest(unittest.TestCase):
@@ -74,7 +70,3 @@ class FleetTest(unittest.TestCase):
         self.cluster = self.enterContext(Cluster(nodes=1, partitions=1, replicas=1, secure=True))
         self.ringctl("cache", "block", "shop")
         self.assertRegex(self.ringctl("--output", "json", "audit"), r"(?s)BlockCacheClient.*shop")
-
-
-if __name__ == "__main__":
-    run_tests()

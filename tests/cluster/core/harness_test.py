@@ -3,18 +3,14 @@
 import os
 import resource
 import signal
-import sys
 import tempfile
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from unittest.mock import patch
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, run_tests  # noqa: E402
-from suite import conda_package  # noqa: E402
+from cluster import BIN, Cluster
+from suite import conda_package
 
 
 class HarnessTest(unittest.TestCase):
@@ -44,7 +40,3 @@ class HarnessTest(unittest.TestCase):
               patch("subprocess.run", side_effect=install) as run, ThreadPoolExecutor(3) as pool):
             self.assertEqual(set(pool.map(conda_package, ["made=1"] * 3)), {f"{folder}/made-1"})
         run.assert_called_once()
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -1,6 +1,6 @@
 """Protects what happens at the limits: bad input gives an error that names what and where, and changes nothing; a full disk
 stops one node and not the cluster, and nobody has to repair anything; memory stays bounded whatever clients send or leave
-unread. Needs root, to mount small file systems. Closing line: `N passed, N failed`."""
+unread. Needs root, to mount small file systems."""
 
 import hashlib
 import json
@@ -8,18 +8,14 @@ import os
 import resource
 import shutil
 import subprocess
-import sys
 import time
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, free_port, run_tests  # noqa: E402
-from history import History  # noqa: E402
-from newer_format import raise_coordinator_identity, raise_node_identity, raise_plan, raise_segment, raise_state  # noqa: E402
-from rude_client import ask, connect, open_exchange, put_request, send_gets_and_read_nothing  # noqa: E402
-from small_disk import SmallDisk  # noqa: E402
+from cluster import BIN, Cluster, await_true, free_port
+from history import History
+from newer_format import raise_coordinator_identity, raise_node_identity, raise_plan, raise_segment, raise_state
+from rude_client import ask, connect, open_exchange, put_request, send_gets_and_read_nothing
+from small_disk import SmallDisk
 
 MIB = 1 << 20
 KEY = '{"id": "a", "n": 1}'
@@ -538,7 +534,3 @@ class MemoryTest(unittest.TestCase):
         self.assertLess(self.resident(cluster, "node-0"), bound)
         for client in silent:
             client.close()
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -1,18 +1,14 @@
 """Protects what users see of real processes: nothing acknowledged is lost when they are killed, everything is there
-after all of them are, a planned stop fails no request, and errors say what to do. Closing line: `N passed, N failed`."""
+after all of them are, a planned stop fails no request, and errors say what to do."""
 
 import json
 import os
 import subprocess
-import sys
 import threading
 import time
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, run_tests  # noqa: E402
+from cluster import BIN, Cluster, await_true
 
 
 def items(count):
@@ -146,7 +142,3 @@ class ProcessesTest(unittest.TestCase):
             option = subprocess.run([f"{BIN}/ring-node", "--nonsense"], capture_output=True, text=True, timeout=60)
             self.assertEqual(option.returncode, 2)
             self.assertIn("--nonsense", option.stderr)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -3,18 +3,14 @@
 It belongs to the default tier, so it needs no root, and only packages of the system.
 """
 
-import sys
 import unittest
-from pathlib import Path
 
 import boto3
 import redis
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, await_true, free_port, run_tests  # noqa: E402
-from dynamodb.endpoint import definitions, isolate_environment, key_schema  # noqa: E402
-from history import History  # noqa: E402
+from cluster import Cluster, await_true, free_port
+from endpoint import definitions, key_schema
+from history import History
 
 NODES = ("node-0", "node-1", "node-2")
 KEYS = [f"key-{number}" for number in range(20)]
@@ -22,7 +18,6 @@ KEYS = [f"key-{number}" for number in range(20)]
 
 class SmokeTest(unittest.TestCase):
     def setUp(self):
-        self.enterContext(isolate_environment())
         http_port, redis_port = free_port(), free_port()
         self.cluster = self.enterContext(Cluster(partitions=4, coordinator_options=(
             "--dynamodb-listen", f"127.0.0.1:{http_port}", "--redis-listen", f"127.0.0.1:{redis_port}")))
@@ -61,7 +56,3 @@ class SmokeTest(unittest.TestCase):
             self.assertGreater(history.stop()["cache_hits"], 0)  # `stop` checks that the history is linearizable
         for metric in ("ringleader_dynamodb_requests_total", "ringleader_redis_commands_total"):
             self.assertGreaterEqual(self.cluster.metric("coordinator-0", metric), 3 * len(KEYS))
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -4,7 +4,6 @@ import contextlib
 import http.client
 import json
 import os
-import sys
 import tempfile
 import unittest
 import uuid
@@ -12,10 +11,9 @@ from collections.abc import Iterator
 from typing import Any
 from unittest import mock
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(os.path.dirname(HERE))
-from cluster import BIN, ROOT, Cluster, await_true  # noqa: E402, F401  (BIN is for the tests)
+from cluster import BIN, ROOT, Cluster, SharedCluster, await_true  # noqa: F401  (BIN is for the tests)
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 Json = dict[str, Any]
 ALLOWED_ORIGIN = "https://app.example"
 STREAM_OPERATIONS = ("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords")
@@ -104,7 +102,7 @@ def document(path: str) -> str:
 class GatewayTest(unittest.TestCase):
     """A test on the cluster that all tests share. It uses tables of its own."""
 
-    cluster: GatewayCluster
+    cluster = SharedCluster(GatewayCluster)
 
     @contextlib.contextmanager
     def refused(self, error_type: str, text: str = "") -> Iterator[None]:
@@ -112,12 +110,6 @@ class GatewayTest(unittest.TestCase):
             yield
         self.assertEqual((raised.exception.type, raised.exception.status), (error_type, 400), raised.exception)
         self.assertIn(text, raised.exception.message)
-
-
-@contextlib.contextmanager
-def shared_cluster() -> Iterator[None]:
-    with GatewayCluster() as GatewayTest.cluster:
-        yield
 
 
 @contextlib.contextmanager

@@ -12,7 +12,6 @@ import redis
 from boto3.dynamodb.conditions import Key
 
 from cluster import BIN, Cluster, await_true, free_port
-from endpoint import isolate_environment
 
 LISTS, LENGTH = 3000, 10
 PARKED = "ringleader_storage_parked_requests_total"
@@ -25,7 +24,6 @@ def row(number, at):
 class SlowDiskTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.enterClassContext(isolate_environment())
         address, cls.redis_port = f"127.0.0.1:{free_port()}", free_port()
         ports = ("--dynamodb-listen", address, "--redis-listen", f"127.0.0.1:{cls.redis_port}")
         cluster = Cluster(nodes=1, replicas=1, partitions=2, coordinator_options=ports,

@@ -5,14 +5,11 @@ import json
 import os
 import re
 import subprocess
-import sys
 import threading
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, await_true, free_port, run_tests  # noqa: E402
+from cluster import Cluster, await_true, free_port
 
 PLANTED = "planted-7f3a9c51e8"
 # Small enough that items soon reach table files and replicas need snapshots.
@@ -210,7 +207,3 @@ class EncryptionTest(unittest.TestCase):
             plain = cluster.ringctl("--timeout-ms", "1000", "status", check=False,
                                     environment={"RING_CERTIFICATES": ""})
             self.assertIn("cannot connect", plain.stderr)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -2,14 +2,11 @@
 
 import socket
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, free_port, run_tests  # noqa: E402
-from rude_client import (DATA, END_HEADERS, HEADERS, PREFACE, SETTINGS, connect, field, header,  # noqa: E402
+from cluster import BIN, Cluster, await_true, free_port
+from rude_client import (DATA, END_HEADERS, HEADERS, PREFACE, SETTINGS, connect, field, header,
                          http2_frame, numbers_of, send_message)
 
 SERVING, NOT_SERVING = 1, 2
@@ -75,7 +72,3 @@ class StandardServicesTest(unittest.TestCase):
         reached = subprocess.run(["nsenter", "--net", "--target", str(cluster.processes["coordinator-0"].pid),
                                   "bash", "-c", f"exec 3<>/dev/tcp/127.0.0.9/{port}"])
         self.assertEqual(reached.returncode, 0)
-
-
-if __name__ == "__main__":
-    run_tests()

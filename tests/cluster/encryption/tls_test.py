@@ -8,17 +8,13 @@ import socket
 import ssl
 import stat
 import subprocess
-import sys
 import time
 import unittest
 import unittest.mock
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-import rude_client  # noqa: E402
-from cluster import BIN, Cluster, await_true, free_port, run_tests  # noqa: E402
-from history import History  # noqa: E402
+import rude_client
+from cluster import BIN, Cluster, await_true, free_port
+from history import History
 
 REFUSED = "ringleader_refused_connections_total"
 
@@ -224,7 +220,3 @@ class AllowedNetworksTest(unittest.TestCase):
                 self.assertTrue(is_closed_unanswered(address, request, source="127.0.0.2"))
                 self.assertFalse(is_closed_unanswered(address, request))
             self.assertEqual(cluster.metric("coordinator-0", f'{REFUSED}{{reason="network"}}'), 3)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -14,9 +14,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, free_port, run_tests  # noqa: E402
+from cluster import BIN, Cluster, await_true, free_port
 
 WAIT_S = 180
 SECOND_CLUSTER = "ringctl backup restore --all"
@@ -270,7 +268,3 @@ def read_through(endpoint: str, key: str) -> str:
         connection.request("POST", "/", json.dumps(body), {"X-Amz-Target": "DynamoDB_20120810.GetItem",
                                                            "Content-Type": "application/x-amz-json-1.0"})
         return connection.getresponse().read().decode()
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -1,16 +1,12 @@
 """Protects clients that reach nothing but coordinators: while a node and then coordinators are killed, nothing that was
-acknowledged is lost and nothing is done twice. Closing line: `N passed, N failed`."""
+acknowledged is lost and nothing is done twice."""
 
 import json
-import sys
 import threading
 import time
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, run_tests  # noqa: E402
+from cluster import Cluster
 
 ROUTE = ("--route", "coordinators")
 ITEMS = 4000
@@ -96,7 +92,3 @@ class DoorsTest(unittest.TestCase):
         missing = cluster.ringctl(*ROUTE, "get", "nowhere", key, check=False)
         self.assertEqual(missing.returncode, 1)
         self.assertIn("not found", missing.stderr)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -6,15 +6,11 @@ import json
 import os
 import shutil
 import signal
-import sys
 import time
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, await_true, run_tests  # noqa: E402
-from history import History, SharedHistory  # noqa: E402
+from cluster import Cluster, await_true
+from history import History, SharedHistory
 
 
 class FaultsTest(unittest.TestCase):
@@ -134,7 +130,3 @@ class FaultsTest(unittest.TestCase):
 
 def spread(counts):
     return max(counts.values()) - min(counts.values()) if counts else 0
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -2,13 +2,10 @@
 
 import shutil
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, await_true, run_tests  # noqa: E402
+from cluster import Cluster, await_true
 
 
 def with_option(words: list[str], name: str, value: str) -> list[str]:
@@ -74,7 +71,3 @@ class NewAddressTest(unittest.TestCase):
         del cluster.commands["wrong"]
         with cluster:
             await_members(cluster, cluster.coordinator_addresses)
-
-
-if __name__ == "__main__":
-    run_tests()

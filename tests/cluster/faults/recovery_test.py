@@ -5,13 +5,9 @@ import json
 import os
 import re
 import shutil
-import sys
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, ROOT, Cluster, await_true, run_tests  # noqa: E402
+from cluster import BIN, ROOT, Cluster, await_true
 
 
 def runbook(heading):
@@ -301,7 +297,3 @@ class RecoveryTest(unittest.TestCase):
     def progress_commands(self, cluster):
         """Returns a number that rises whenever the coordinator logs a command."""
         return cluster.metric("coordinator-0", "ringleader_log_entries_total")
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -9,7 +9,6 @@ from pathlib import Path
 import redis
 
 from cluster import BIN, Cluster
-from endpoint import isolate_environment
 from gateway_process import Gateway, aws_client, create_table
 
 
@@ -20,7 +19,7 @@ class CoresTest(unittest.TestCase):
         told = ["env", f"LD_PRELOAD={BIN}/libmany_cores.so", f"REPORTED_CORES={cores}"]
         cluster = Cluster(node_options=memory, coordinator_options=memory)
         cluster.launcher = lambda _: told
-        with isolate_environment(), cluster, ThreadPoolExecutor(8) as pool:
+        with cluster, ThreadPoolExecutor(8) as pool:
             gateway = Gateway(cluster, "gateway", *memory, threads=0).start()
             tables, keys = aws_client(gateway.dynamodb_port), redis.Redis("127.0.0.1", gateway.redis_port)
             self.addCleanup(keys.connection_pool.disconnect)

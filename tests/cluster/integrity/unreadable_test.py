@@ -4,7 +4,7 @@ import shutil
 import unittest
 from pathlib import Path
 
-from cluster import await_true, run_tests
+from cluster import await_true
 from damage import KnownCluster
 from small_disk import SmallDisk
 
@@ -100,7 +100,3 @@ class UnreadableTest(unittest.TestCase):
             current.parent.parent.rename(aside)
             cluster.start("node-0")
             cluster.await_output("serve again", *DISCARD)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -12,7 +12,7 @@ import unittest
 from collections.abc import Iterator
 from pathlib import Path
 
-from cluster import BIN, Cluster, free_port, run_tests
+from cluster import BIN, Cluster, free_port
 from damage import KnownCluster
 from small_disk import SmallDisk
 
@@ -137,7 +137,3 @@ class CopiedKeysTest(unittest.TestCase):
             cluster.kill("coordinator-0")
             disk.cut_power()
             self.assertTrue(keys.exists() and keys.read_bytes() == copied)
-
-
-if __name__ == "__main__":
-    run_tests()

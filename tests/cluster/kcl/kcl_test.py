@@ -7,20 +7,15 @@ import contextlib
 import re
 import shutil
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "dynamodb"))
-from endpoint import ROOT, GatewayCluster, await_true, isolate_environment, strings  # noqa: E402
-from sdk import await_boundary, await_stream, client, streaming  # noqa: E402
-from cluster import run_tests  # noqa: E402
+from endpoint import ROOT, GatewayCluster, await_true, strings
+from sdk import await_boundary, await_stream, client, streaming
 
 
 class KclTest(unittest.TestCase):
     def setUp(self):
-        self.enterContext(isolate_environment())
         # The library needs several seconds to move from a shard to its child.
         self.cluster = self.enterContext(GatewayCluster(coordinators=1, partitions=2,
                                                         coordinator_options=("--shard-period-s", "60")))
@@ -70,7 +65,3 @@ class KclTest(unittest.TestCase):
         self.write("again")
         with self.consumer(arn):
             self.await_all()
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -3,15 +3,11 @@
 import base64
 import itertools
 import json
-import sys
 import unittest
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, run_tests  # noqa: E402
+from cluster import Cluster
 
 KEYS = {"app/": b"", "app/grüße": "grüße\n".encode(), "app/bytes": bytes(range(256)), "word": b"test",
         "large": b"\xff" * 400_000}
@@ -96,7 +92,3 @@ class BucketImportTest(unittest.TestCase):
                     self.assertEqual(self.entries(target), {**expected, "brief": b"2"})
                     (brief,) = (item for item in self.cluster.exported(target) if item["key"] == "brief")
                     self.assertEqual(("expires" in brief, "bucket" in brief), (True, bool(is_ordered)))
-
-
-if __name__ == "__main__":
-    run_tests()

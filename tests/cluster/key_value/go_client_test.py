@@ -13,7 +13,7 @@ from pathlib import Path
 
 from python_client import HERE, WAIT_S, until
 
-from cluster import BIN, ROOT, Cluster, run_tests
+from cluster import BIN, ROOT, Cluster
 from gateway_process import Gateway
 from grpc_balancer import start_balancer
 from one_process import OneProcess
@@ -147,7 +147,3 @@ class InstalledTest(unittest.TestCase):
         workers["eve"].terminate()
         self.assertEqual(workers["eve"].wait(WAIT_S), 0)
         expect("bob", "bob")
-
-
-if __name__ == "__main__":
-    run_tests()

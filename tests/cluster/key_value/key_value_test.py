@@ -6,16 +6,12 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import time
 import unittest
-from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, run_tests  # noqa: E402
-from key_value.library_run import run_library_tests  # noqa: E402
+from cluster import BIN, Cluster, await_true
+from key_value.library_run import run_library_tests
 
 WAIT_S = 180
 
@@ -239,7 +235,3 @@ class ReplacedClusterTest(unittest.TestCase):
         for process in (watch, *waiters):
             self.assertIn("another cluster", process.communicate(timeout=WAIT_S)[1])
             self.assertNotEqual(process.returncode, 0)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -10,9 +10,7 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, free_port, run_tests  # noqa: E402
+from cluster import BIN, Cluster, await_true, free_port
 
 WAIT_S = 120
 RINGCTL = f"{BIN}/ringctl"
@@ -254,7 +252,3 @@ while True: print(signal.sigwait(numbers).name, flush=True)"""
             await_true(WAIT_S, lambda: status_of(command)[0] == "T", lambda: "the command runs", every=0.05)
             terminal.type("fg\n", "read a")
             terminal.type("input\n", "got input")
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -11,7 +11,6 @@ from datetime import timedelta
 from python_client import WAIT_S, spawn, state_where, until
 
 import ringleader
-from cluster import run_tests
 from one_process import OneProcess
 from ringleader import ConditionFailedError, LostError, ValidationError
 
@@ -312,7 +311,3 @@ class AsyncioTest(unittest.IsolatedAsyncioTestCase):
         self.assertFalse(second.is_held())
         with kv.lock("async", wait=0) as third:
             self.assertGreater(third.token, second.token)
-
-
-if __name__ == "__main__":
-    run_tests()

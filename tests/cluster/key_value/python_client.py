@@ -1,7 +1,5 @@
-"""Prepares the tests of the Python client. Import it before the harness, the package and gRPC."""
+"""Prepares the tests of the Python client. Import it before the package and gRPC."""
 
-import atexit
-import contextlib
 import os
 import subprocess
 import sys
@@ -12,22 +10,16 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-HERE = Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
-sys.path += [str(HERE.parent / folder) for folder in ("", "dynamodb", "gateways", "sdk_cache", "standalone")]
-from cluster import ROOT, await_true  # noqa: E402
-from endpoint import isolate_environment  # noqa: E402
-from suite import install_requirements  # noqa: E402
+from cluster import ROOT, await_true
+from suite import install_requirements
 
+HERE = Path(__file__).resolve().parent
 WAIT_S = 120
 PACKAGE = Path(ROOT, "client/python")
 # RING_TEST_GRPC names a folder with other versions of the requirements.
 REQUIREMENTS = os.environ.get("RING_TEST_GRPC") or install_requirements(HERE / "python-client.txt")
 sys.path[:0] = [str(PACKAGE), REQUIREMENTS]
 
-_environment = contextlib.ExitStack()
-atexit.register(_environment.close)
-_environment.enter_context(isolate_environment())
 os.environ.update(PYTHONPATH=f"{PACKAGE}:{REQUIREMENTS}", PYTHONDONTWRITEBYTECODE="1")
 os.environ.pop("RING_CERTIFICATES", None)
 

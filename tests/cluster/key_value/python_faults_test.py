@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from python_client import WAIT_S, state_where, until
 
 import ringleader
-from cluster import Cluster, run_tests
+from cluster import Cluster
 from gateway_process import Gateway
 
 
@@ -103,7 +103,3 @@ class FaultsTest(unittest.TestCase):
         self.assertTrue(kept.is_held())
         self.assertEqual(self.bucket.get("workers/w1").value, b"here")
         self.assertRaises(ringleader.LostError, lock.release)
-
-
-if __name__ == "__main__":
-    run_tests()

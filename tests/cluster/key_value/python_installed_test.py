@@ -13,7 +13,6 @@ from pathlib import Path
 
 from python_client import PACKAGE, REQUIREMENTS, ROOT, WAIT_S, until
 
-from cluster import run_tests
 from one_process import OneProcess
 
 APPLICATION = """
@@ -117,7 +116,3 @@ class InstalledTest(unittest.TestCase):
         self.assertTrue(is_held())
         master.terminate()
         until(lambda: not is_held())
-
-
-if __name__ == "__main__":
-    run_tests()

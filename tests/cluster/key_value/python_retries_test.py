@@ -16,7 +16,7 @@ from python_client import HERE, WAIT_S, until
 
 import grpc
 import ringleader
-from cluster import free_port, run_tests
+from cluster import free_port
 from ringleader.kv import holding
 from ringleader.kv.v1 import kv_pb2 as kv
 from ringleader.kv.values import Snapshot
@@ -251,7 +251,3 @@ class ForkTest(ScriptedTest):
         self.assertEqual((ended.returncode, ended.stdout), (0, "the parent holds both\n"), ended.stderr)
         for method in ("Unlock", "Delete"):
             self.assertEqual(len({request.call.id for request in self.server.requests(method)}), 1)
-
-
-if __name__ == "__main__":
-    run_tests()

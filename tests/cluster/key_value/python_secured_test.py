@@ -11,7 +11,7 @@ from python_client import WAIT_S, state_where, until
 
 import grpc
 import ringleader
-from cluster import Cluster, run_tests
+from cluster import Cluster
 from gateway_process import Gateway
 from grpc_balancer import start_balancer
 from ringleader import AccessDeniedError, Credentials
@@ -107,7 +107,3 @@ class SecuredTest(unittest.TestCase):
             self.assertRaisesRegex(ringleader.Error, error, kv.bucket, "b")
             self.assertEqual({call["ringleader-secret-access-key"] for call in recorder.calls},
                              set() if role == "node" else {self.root.secret_access_key})
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -3,17 +3,14 @@
 import os
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("", "dynamodb", "sdk_cache", "standalone")]
-from cluster import BIN, ROOT, await_true, run_tests  # noqa: E402
-from one_process import OneProcess  # noqa: E402
-from suite import install_packages  # noqa: E402
-from toolchains import LIST_LIBRARIES, java, maven  # noqa: E402
+from cluster import BIN, ROOT, await_true
+from one_process import OneProcess
+from suite import install_packages
+from toolchains import LIST_LIBRARIES, java, maven
 
 WAIT_S = 120
 
@@ -52,7 +49,3 @@ class StubsTest(unittest.TestCase):
         listed = Path(self.enterContext(tempfile.TemporaryDirectory()), "libraries")
         maven("compile", LIST_LIBRARIES, f"-Dmdep.outputFile={listed}", folder=folder)
         self.check(*java(f"{folder}/target/classes:{listed.read_text()}"), "Settings")
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -2,14 +2,10 @@
 
 import json
 import shutil
-import sys
 import tempfile
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, await_true, run_tests  # noqa: E402
+from cluster import Cluster, await_true
 
 WAIT_S = 180
 
@@ -61,7 +57,3 @@ class TokensTest(unittest.TestCase):
             await_true(WAIT_S, lambda: "serve again" in cluster.ringctl("recover", "--yes", check=False).stdout,
                        lambda: cluster.ringctl("recover", check=False))
             self.assertGreater(take(cluster, "used"), last)
-
-
-if __name__ == "__main__":
-    run_tests()

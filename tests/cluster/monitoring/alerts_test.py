@@ -3,14 +3,11 @@
 import json
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import ROOT, run_tests  # noqa: E402
+from cluster import ROOT
 
 RULES = Path(ROOT, "deploy/prometheus/alerts.yml")
 
@@ -115,7 +112,3 @@ class AlertsTest(unittest.TestCase):
             file.flush()
             result = subprocess.run(["promtool", "test", "rules", file.name], capture_output=True, text=True)
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -6,17 +6,13 @@ import json
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 import urllib.error
 import urllib.parse
 import urllib.request
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, ROOT, Cluster, await_true, free_port, run_tests  # noqa: E402
+from cluster import BIN, ROOT, Cluster, await_true, free_port
 
 APPLICATION_METRICS = ("ringleader_client_", "ringleader_sdk_")  # tests/packages/examples_test.py checks these
 IDENTIFIER = re.compile(r"\b(?:ringleader|process)_[a-z0-9_]+\b")
@@ -303,7 +299,3 @@ class ReadinessTest(unittest.TestCase):
             self.assertEqual(get(left, "/healthz")[0], 200)
             cluster.start("coordinator-1")
             await_true(30, lambda: get(left, "/readyz")[0] == 200, lambda: "it is ready again")
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -5,16 +5,11 @@ Needs root. Times are bounded from below only, so a slow machine changes nothing
 
 import select
 import socket
-import sys
 import time
 import unittest
-from pathlib import Path
 from unittest import mock
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import run_tests  # noqa: E402
-from network import CLIENTS, Network, enter_clients_namespace, enter_namespace, plug, run  # noqa: E402
+from network import CLIENTS, Network, enter_clients_namespace, enter_namespace, plug, run
 
 PATIENCE_SECONDS = 60
 
@@ -124,7 +119,3 @@ class NetworkTest(unittest.TestCase):
             self.network.delay(["one"], 2000 * PATIENCE_SECONDS, 0)
         self.addCleanup(self.network.heal)  # healing broadcasts too, so it must precede closing the sockets
         self.assert_way_back_is_well()
-
-
-if __name__ == "__main__":
-    run_tests()

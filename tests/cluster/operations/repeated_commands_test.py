@@ -4,7 +4,7 @@ import json
 import time
 import unittest
 
-from cluster import Cluster, await_true, run_tests
+from cluster import Cluster, await_true
 
 
 class RepeatedCommandsTest(unittest.TestCase):
@@ -31,7 +31,3 @@ class RepeatedCommandsTest(unittest.TestCase):
             cluster.pause("node-3")
             cluster.ringctl(*move)
             cluster.ringctl(*move)
-
-
-if __name__ == "__main__":
-    run_tests()

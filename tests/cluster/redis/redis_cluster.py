@@ -5,7 +5,6 @@ import os
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import unittest
 from collections.abc import Iterator
@@ -14,11 +13,10 @@ from typing import Any
 
 import redis  # type: ignore[import]
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(os.path.dirname(HERE))
-from cluster import BIN, Cluster, await_true, free_port  # noqa: E402
-from suite import conda_package  # noqa: E402
+from cluster import BIN, Cluster, SharedCluster, await_true, free_port
+from suite import conda_package
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 __all__ = ["BIN", "Cluster", "await_true"]
 Reply = tuple[str, Any]
 
@@ -87,7 +85,7 @@ class SlowNode(Cluster):
 class RedisTest(unittest.TestCase):
     """A test on the cluster that all tests share."""
 
-    cluster: RedisCluster
+    cluster = SharedCluster(RedisCluster)
 
     def client(self, gateway: int = 0, **options: Any) -> Any:
         client = redis.Redis("127.0.0.1", self.cluster.ports[gateway], **options)
@@ -98,12 +96,6 @@ class RedisTest(unittest.TestCase):
         wire = Wire(self.cluster.ports[gateway])
         self.addCleanup(wire.close)
         return wire
-
-
-@contextlib.contextmanager
-def shared_cluster() -> Iterator[None]:
-    with RedisCluster() as RedisTest.cluster:
-        yield
 
 
 def redis_7_4() -> str:

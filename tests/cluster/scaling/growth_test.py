@@ -7,17 +7,13 @@ import contextlib
 import json
 import os
 import subprocess
-import sys
 import time
 import unittest
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, free_port, run_tests  # noqa: E402
-from history import History  # noqa: E402
+from cluster import BIN, Cluster, await_true, free_port
+from history import History
 
 OWN_CORE, OTHER_CORE = sorted(os.sched_getaffinity(0))[:2]
 COLLECTIONS = 24
@@ -146,7 +142,3 @@ class GrowthTest(unittest.TestCase):
                     await_split()
                 finally:
                     reader.kill()
-
-
-if __name__ == "__main__":
-    run_tests()

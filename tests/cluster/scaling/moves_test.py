@@ -1,14 +1,10 @@
 """Protects what a growing cluster promises: a node that joins a loaded cluster gets its share, little more than the minimum
-moves, nothing fails meanwhile. Closing line: `N passed, N failed`."""
+moves, nothing fails meanwhile."""
 
-import sys
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, await_true, is_even, run_tests  # noqa: E402
-from history import History  # noqa: E402
+from cluster import Cluster, await_true, is_even
+from history import History
 
 
 class MovesTest(unittest.TestCase):
@@ -27,7 +23,3 @@ class MovesTest(unittest.TestCase):
                        lambda: f"leaders by node: {cluster.leaders_by_node()}")
             result = history.stop()
             self.assertEqual((result["refused"], result["unknown"]), (0, 0), result)
-
-
-if __name__ == "__main__":
-    run_tests()

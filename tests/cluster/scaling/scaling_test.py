@@ -7,15 +7,11 @@ import os
 import random
 import re
 import shutil
-import sys
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, await_true, run_tests  # noqa: E402
-from history import History  # noqa: E402
-from small_disk import SmallDisk  # noqa: E402
+from cluster import Cluster, await_true
+from history import History
+from small_disk import SmallDisk
 
 MIB = 1 << 20
 
@@ -125,7 +121,3 @@ class SpaceTest(unittest.TestCase):
                 cluster.ringctl("delete", "things", json.dumps({"id": item["id"]}))
             await_true(300, lambda: table_bytes(cluster) < 10 * MIB and put().returncode == 0,
                        lambda: table_bytes(cluster))
-
-
-if __name__ == "__main__":
-    run_tests()

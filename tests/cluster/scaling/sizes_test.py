@@ -3,14 +3,10 @@ Closing line: `N passed, N failed`."""
 
 import json
 import shutil
-import sys
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, run_tests  # noqa: E402
-from history import History  # noqa: E402
+from cluster import BIN, Cluster, await_true
+from history import History
 
 
 def start_coordinator(cluster, name, *options):
@@ -120,7 +116,3 @@ class SizesTest(unittest.TestCase):
         with Cluster(nodes=1, replicas=1, partitions=1) as cluster:
             commit = cluster.ringctl("--version").stdout.split("(")[1].strip(")\n")
             await_true(60, lambda: cluster.ringctl("status").stdout.count(f" {commit}") == 2, cluster.status)
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -1,16 +1,11 @@
 """A small run of tests/bench/volume, and its budgets. It asserts bytes and counts, never times."""
 
 import contextlib
-import sys
 import time
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-sys.path.append(str(Path(__file__).resolve().parents[2] / "bench"))
-from cluster import await_true, run_tests  # noqa: E402
-from volume_cluster import ITEM_BYTES, Table, VolumeCluster  # noqa: E402
+from cluster import await_true
+from volume_cluster import ITEM_BYTES, Table, VolumeCluster
 
 HISTORY = "ringleader_log_history_bytes"
 
@@ -84,7 +79,3 @@ class VolumeTest(unittest.TestCase):
                 await_true(120, lambda: cluster.leaders_by_node()[node] == 0, cluster.leaders_by_node)
                 cluster.delay_syncs(name, 0)
                 cluster.await_health(120)
-
-
-if __name__ == "__main__":
-    run_tests()

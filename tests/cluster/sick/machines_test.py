@@ -7,7 +7,6 @@ import boto3
 from botocore.config import Config
 
 from cluster import await_true
-from endpoint import isolate_environment
 from grown import Grown
 from network import enter_clients_namespace
 from sick_cluster import SickCluster
@@ -34,7 +33,7 @@ class MachinesTest(unittest.TestCase):
         hosts = [address.split(":")[0] for address in cluster.coordinator_addresses]
         for number, host in enumerate(hosts):
             cluster.commands[f"coordinator-{number}"] += ["--dynamodb-listen", f"{host}:{API_PORT}"]
-        with isolate_environment(), cluster:
+        with cluster:
             assume_role = self.prepare_role(cluster, hosts[0])
             everyone, leader = cluster.coordinators, int(cluster.metadata_leader()[-1])
             sick, third = (leader + 1) % 3, (leader + 2) % 3

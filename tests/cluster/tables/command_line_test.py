@@ -1,14 +1,10 @@
 """Protects the values and numbers of ringctl's command line, which must be read as they were typed."""
 
 import json
-import sys
 import time
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, run_tests  # noqa: E402
+from cluster import Cluster
 
 
 class CommandLineTest(unittest.TestCase):
@@ -39,7 +35,3 @@ class CommandLineTest(unittest.TestCase):
             result = self.cluster.ringctl("kv", "put", "refused", "k", *words, stdin="", check=False)
             self.assertEqual(result.returncode, 2, result)
             self.assertRegex(result.stderr, f"{words[0].rstrip('=')}: '.*' is not a whole number")
-
-
-if __name__ == "__main__":
-    run_tests()

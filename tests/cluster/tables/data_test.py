@@ -4,15 +4,11 @@ Closing line: `N passed, N failed`."""
 
 import json
 import subprocess
-import sys
 import threading
 import time
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, await_true, run_tests  # noqa: E402
+from cluster import Cluster, await_true
 
 RECORDS_MAX = 60000
 
@@ -117,7 +113,3 @@ class CheckpointTest(unittest.TestCase):
             cluster.start("node-0")
             cluster.await_health(60)
             self.assertEqual(len(cluster.exported("rows")), rows)
-
-
-if __name__ == "__main__":
-    run_tests()

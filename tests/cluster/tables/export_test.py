@@ -11,7 +11,6 @@ import random
 import select
 import signal
 import subprocess
-import sys
 import unittest
 import urllib.request
 from collections.abc import Iterator
@@ -19,9 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, Cluster, await_true, free_port, run_tests  # noqa: E402
+from cluster import BIN, Cluster, await_true, free_port
 
 ACCOUNTS = 1000
 PADDING = "x" * 8000  # makes the table several pages long
@@ -195,7 +192,3 @@ class ExportTest(unittest.TestCase):
                 self.assertIn(f"1 of 2 partitions could not be read: {lower['partition']}.", rescue.stderr)
                 self.assertEqual(rescue.returncode, 1)
                 self.assertIn(len(set(rescue.stdout.splitlines())), range(420, 580))
-
-
-if __name__ == "__main__":
-    run_tests()

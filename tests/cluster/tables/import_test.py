@@ -5,15 +5,12 @@ import itertools
 import json
 import os
 import subprocess
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, run_tests  # noqa: E402
+from cluster import Cluster
 
 ITEMS = [{"id": "kettle", "price": 24.5}, {"id": "teapot", "price": 9}]
 TYPED = [{"id": {"S": item["id"]}, "price": {"N": str(item["price"])}} for item in ITEMS]
@@ -322,7 +319,3 @@ class ImportTest(unittest.TestCase):
                     break
             self.assertIn("40000 items written", importing.result().stdout)
             self.assertEqual([item["version"] for item in cluster.exported("versions")], [19] * 2000)
-
-
-if __name__ == "__main__":
-    run_tests()

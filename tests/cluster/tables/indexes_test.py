@@ -4,15 +4,12 @@ import json
 import os
 import re
 import subprocess
-import sys
 import time
 import unittest
 from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import BIN, ROOT, Cluster, await_true, run_tests  # noqa: E402
+from cluster import BIN, ROOT, Cluster, await_true
 
 Item = dict[str, Any]
 
@@ -127,7 +124,3 @@ class IndexesTest(unittest.TestCase):
         self.ringctl("table", "update", "ledger", "--no-protect")
         self.ringctl("table", "delete", "ledger")
         self.assertIn("not found", self.refusal("table", "update", "ledger", "--protect"))
-
-
-if __name__ == "__main__":
-    run_tests()

@@ -6,14 +6,11 @@ import itertools
 import json
 import re
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1]))
-from cluster import Cluster, run_tests  # noqa: E402
+from cluster import Cluster
 
 TEXTS = ["", " ", "plain", "Москва", "007", "12.50", "1e5", "true", "FALSE", "+15550100", "'+1", "'", "=1+1",
          " =1", "@a", "-", "2024-01-02", "1/2", "12:30", "Mar 1", "SEPT2", "50%", "$5", "€5", "(5)", "#N/A",
@@ -135,7 +132,3 @@ class SpreadsheetTest(unittest.TestCase):
         table, result = self.load(text, "--type", "id:S")
         self.assertIn("`--type raw:B` decodes it", result.stderr)
         self.assertEqual([item["id"] for item in self.cluster.exported(table)], ["'+15550100"])
-
-
-if __name__ == "__main__":
-    run_tests()

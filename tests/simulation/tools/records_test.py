@@ -13,7 +13,6 @@ import tempfile
 import unittest
 from unittest import mock
 
-sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 
@@ -156,10 +155,3 @@ class CoverageTest(RecordsTest):
         one, two = (self.write(f"ring-sim-raft-{seeds}.txt", printed("raft", operations=number))
                     for number, seeds in enumerate(("1-1000", "1000-1999"), 1))
         self.assertIn("seeds in common", self.cover("--raft", one, two, "--cluster", cluster)[1])
-
-
-if __name__ == "__main__":
-    result = unittest.main(exit=False, verbosity=0).result
-    failed = len(result.failures) + len(result.errors)
-    print(f"{result.testsRun - failed} passed, {failed} failed")
-    sys.exit(1 if failed else 0)

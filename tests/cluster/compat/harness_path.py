@@ -1,0 +1,1 @@
+../../harness_path.py
