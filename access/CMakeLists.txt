@@ -13,7 +13,7 @@ ringleader_library(oidc PLAIN SOURCES ${sources} DEPS ringleader::access ringlea
 file(GLOB sources CONFIGURE_DEPENDS iam/*.cc)
 ringleader_library(iam SOURCES ${sources} DEPS ringleader::access ringleader::oidc)
 # g++ 12 takes the copy of a short string for one beyond its buffer, when it inlines the move of Secrets.
-target_compile_options(ringleader_iam PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds>)
+target_compile_options(ringleader_iam PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overread>")
 
 # g++ 12 reports an impossible length in simdjson's at_pointer at -O2 (PR 105329).
 target_compile_options(ringleader_access PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-stringop-overflow>)
