@@ -53,7 +53,12 @@ else()
   add_compile_options(--param=ggc-min-heapsize=524288)
 endif()
 
-if(RINGLEADER_SANITIZER STREQUAL "address")
+if(RINGLEADER_SANITIZER STREQUAL "address" AND RINGLEADER_QUICK)
+  # The build that CI can afford: no optimization, no line tables, and no checks of undefined behaviour.
+  add_compile_options(-O0 -g0 -fsanitize=address
+                      $<$<CXX_COMPILER_ID:Clang>:-fsanitize-address-outline-instrumentation>)
+  add_link_options(-fsanitize=address)
+elseif(RINGLEADER_SANITIZER STREQUAL "address")
   # Optimizing instrumented code takes far longer than the tests then save.
   add_compile_options(-Og -fsanitize=address,undefined -fno-sanitize-recover=all)
   add_link_options(-fsanitize=address,undefined)

@@ -43,6 +43,7 @@ class Suite:
     tier: Tier = Tier.DEFAULT
     preset: str | None = "release"  # None: nothing is built
     targets: str = ""  # besides the programs that its commands name
+    clients: str = ""  # targets of the preset `release`, for a suite of another preset
     seconds_max: int = 1500  # of one command
     waits: bool = False  # its commands run real processes, beside other commands
     exclusive: bool = False  # such commands take turns, most because they change the network or are upset by that
@@ -54,9 +55,15 @@ class Suite:
     def groups(self) -> list[str]:
         return self.needs.split() + (["build"] if self.preset else [])
 
-    def targets_of(self, words: Command) -> list[str]:
+    def presets(self) -> list[str]:
+        return [self.preset, *["release"] * bool(self.clients)] if self.preset else []
+
+    def targets_of(self, words: Command) -> list[tuple[str, str]]:
+        """Returns the preset and the name of each target that a command needs."""
         named = [Path(word).name for word in words if re.match(r"build[\w-]*/bin/", word)]
-        return named + (self.targets or ("cluster_tests" if self.waits else "")).split()
+        named += (self.targets or ("cluster_tests" if self.waits else "")).split()
+        clients = [("release", name) for name in self.clients.split()]
+        return clients + [(self.preset, name) for name in named] if self.preset else []
 
 
 def folder_of(preset: str) -> str:
@@ -73,6 +80,14 @@ def scripts(folder: str, only: str = "", without: str = "") -> list[Command]:
     return [[ONE, f"tests/{folder}/{module}.py"] for module in files(folder, only, without)]
 
 
+def folder(name: str, description: str, needs: str = "", only: str = "", without: str = "",
+           reads_whole_tree: bool = False) -> Suite:
+    """Returns CI's suite for a folder of tests/cluster."""
+    commands = scripts(f"cluster/{name}", only, without)
+    return Suite(name, description, commands, 30 * len(commands), f"sdks {needs}", Tier.FULL, waits=True,
+                 reads_whole_tree=reads_whole_tree)
+
+
 def sanitized(preset: str, *commands: Command) -> list[Command]:
     return [["tests/cluster/sanitized", preset, *words] for words in commands]
 
@@ -87,7 +102,6 @@ LONG_SCENARIOS = "*ForAnHour"
 NEED_TCP_TIMES = ("*.ARequestKnowsItsWaitInTheSocket*", "*.ACallerThatWantsNoReplyIsServed*")
 # gRPC shares containers with our code but does not update their poisoning, and it keeps memory until the exit.
 BESIDE_GRPC = "env ASAN_OPTIONS=allow_user_poisoning=0:detect_leaks=0"
-PYTHON_KEY_VALUE = "python_calls python_retries python_faults python_secured python_installed"
 STORAGE_FAULTS = [["build/bin/storage-faults", "--random", "120", "--aimed", "160"],
                   # A bad block was sent to a peer in a snapshot, and back, for ever.
                   ["build/bin/storage-faults", "--first", "101026", "--random", "1", "--aimed", "0"]]
@@ -99,93 +113,48 @@ GROUPS = ["sanitizers", "sanitized-servers", "sanitized-soak", "threads", "fuzz"
 SUITES = [
     Suite("unit-first", "The unit tests of the Raft log and of the client's cache", [], 20, units=Units("first")),
     Suite("smoke", "One real cluster: the library, the cache, both APIs, a node's death and a scrape",
-          scripts("cluster/core", "smoke"), 30, "clients",
-          targets="ring-node ring-coordinator ringctl ring-history", waits=True),
+          scripts("cluster/core", "smoke"), 30, "clients", targets="ring-node ring-coordinator ringctl ring-history",
+          waits=True),
     Suite("tidy", "Layering, lengths, banned calls and formatting; the tools of the tests",
           [*scripts("tidy", without="lint runner workflows"), ["python3", "tests/tidy/tidy.py"],
            *scripts("simulation/tools")], 60, "format", FULL, preset=None, reads_whole_tree=True),
-    Suite("workflows", "actionlint on the GitHub workflows; needs micromamba", scripts("tidy", "workflows"), 10, "lint",
-          FULL, preset=None, waits=True, reads_whole_tree=True),
-    Suite("runner", "tests/run repeats what has changed, resumes, and leaves nothing", scripts("tidy", "runner"),
-          30, "build git sdks", FULL, preset=None, waits=True),
-    Suite("redis", "The Redis port against Debian's redis-server, through libraries, and while nodes die",
-          scripts("cluster/redis"), 400, "sdks redis haproxy", FULL, waits=True),
-    Suite("dynamodb", "The DynamoDB API through the SDKs and the AWS command line", scripts("cluster/dynamodb"), 300, "sdks",
-          FULL, waits=True),
-    Suite("sdk_cache", "The cache of the Python and JavaScript SDKs",
-          scripts("cluster/sdk_cache", only="conformance agent clients checker sources replaced"), 200,
-          "sdks git prometheus", FULL, waits=True),
-    Suite("sdk_cache-current", "That cache with the current SDKs, and under web frameworks and bundlers",
-          scripts("cluster/sdk_cache", only="current_sdks frameworks hot_table"), 300, "sdks packaging prometheus", FULL,
-          waits=True),
-    Suite("sdk_cache-installed", "That cache from its packages, under other libraries; needs micromamba",
-          scripts("cluster/sdk_cache", only="installed"), 100, "sdks packaging prometheus", FULL,
-          waits=True),
-    Suite("sdk_cache-go-java", "That cache in Go and Java: conformance, linters, packages, snippets and examples",
-          scripts("cluster/sdk_cache", only="go java go_java_lint go_java_installed"), 600, "sdks go java prometheus", FULL,
-          waits=True, reads_whole_tree=True),
-    Suite("sdk_cache-services", "Spring Boot and Go services with OpenTelemetry, whose agent fails; needs micromamba",
-          scripts("cluster/sdk_cache", only="services"), 300, "sdks go java prometheus", ALL, waits=True,
-          group="clients"),
-    Suite("sdk_cache-variants", "Go's option and the asynchronous Java client; staticcheck and other systems",
-          scripts("cluster/sdk_cache", only="other_clients go_portability"), 900, "sdks go java prometheus", ALL, waits=True,
-          seconds_max=3000, group="clients"),
-    Suite("throttling", "Each path of the DynamoDB API reports a throttled step at once",
-          scripts("cluster/throttling", "paths"), 30, "sdks", FULL, waits=True),
-    Suite("retries", "The current SDKs under throttling, and redis-py and Jedis during an outage",
-          scripts("cluster/throttling", without="paths"), 300, "sdks go java", ALL, waits=True, group="clients"),
-    Suite("cluster", "Real processes under faults, moves, upgrades and lost machines",
-          [*scripts("cluster/core", without="limits smoke"), *scripts("cluster/tables"), *scripts("cluster/faults"),
-           *scripts("cluster/scaling", without="growth scaling volume"), *scripts("cluster/compat"),
-           *scripts("cluster/key_value", without=f"{PYTHON_KEY_VALUE} go_client stubs")], 600, "sdks", FULL,
-          waits=True),
-    Suite("key-value-python", "Python's buckets, watches and locks: faults, forks, security and the manual",
-          scripts("cluster/key_value", PYTHON_KEY_VALUE), 300, "sdks packaging haproxy", FULL,
-          waits=True, reads_whole_tree=True),
-    Suite("key-value-go", "Go's buckets, watches and locks: races, security, the manual and the scheduler's example",
-          scripts("cluster/key_value", "go_client"), 400, "sdks packaging go haproxy", FULL,
-          waits=True, reads_whole_tree=True),
-    Suite("key-value-stubs", "The examples on stubs of kv.proto, in JavaScript and Java",
-          scripts("cluster/key_value", "stubs"), 60, "sdks java", FULL, waits=True, reads_whole_tree=True),
-    Suite("cluster-load", "Real processes with much data, growth, bad input and full disks",
-          [*scripts("cluster/scaling", "volume scaling"), *scripts("cluster/core", "limits")], 400, "sdks", ALL,
-          waits=True, group="faults"),
-    Suite("growth", "A default cluster splits for each of its reasons, and for no other",
-          scripts("cluster/scaling", "growth"), 300, "sdks", ALL, waits=True, alone=True, group="faults"),
-    Suite("access", "Authentication, policies, MFA and the audit trail, on every path",
-          scripts("cluster/access"), 200, "sdks", FULL, waits=True),
-    Suite("standalone", "`ringleader start`, and tables from templates", scripts("cluster/standalone"), 100, "sdks", FULL,
-          waits=True),
-    Suite("jobs", "Backups, restores, imports, exports and triggers", scripts("cluster/jobs"), 600, "sdks", FULL, waits=True),
-    Suite("integrity", "Damaged logs, blocks and files of real servers", scripts("cluster/integrity"), 300, "sdks", FULL,
-          waits=True),
-    Suite("damaged-files", "The loss of every kind of file",
-          [["env", "DAMAGE_ALL=1", ONE, "tests/cluster/integrity/files_test.py"]], 1500, "sdks", ALL, waits=True, seconds_max=3600,
-          alone=True, group="faults"),
-    Suite("release", "The archive, the npm package and the wheel",
-          scripts("packages", without="examples images packages"), 200, "sdks packaging", FULL,
-          waits=True, reads_whole_tree=True),
-    Suite("encryption", "TLS, encryption at rest, and gRPC's standard services", scripts("cluster/encryption"), 150,
-          "sdks", FULL, waits=True),
-    Suite("gateways", "ring-gateway: readiness, stops, and checked load behind HAProxy", scripts("cluster/gateways"), 150,
-          "sdks haproxy prometheus", FULL, waits=True),
-    Suite("regions", "Global tables, and the loss of a region", scripts("cluster/regions"), 400, "sdks network", FULL,
-          waits=True),
-    Suite("operations", "An operator's mistakes, and top, slow and doctor",
-          scripts("cluster/operations", without="walkthrough careless"), 200, "sdks network", FULL, waits=True),
-    Suite("sick", "Real servers with a cut link, dropped large packets, a hung disk, a full log pipe or no DNS",
-          scripts("cluster/sick"), 320, "sdks network", FULL, waits=True),
-    Suite("walkthrough", "The manual's three hosts without Docker", [[ONE, "tests/cluster/operations/walkthrough_test.py"]], 200,
-          "sdks network haproxy", ALL, waits=True, alone=True, group="faults"),
-    Suite("careless", "An operator who runs commands at random",
-          [["env", f"CARELESS_SEED={seed}", ONE, "tests/cluster/operations/careless_test.py"] for seed in (1, 2, 3)], 600,
-          "sdks network", ALL, waits=True, group="faults"),
-    Suite("kcl", "The manual's example for the Kinesis Client Library", scripts("cluster/kcl"),
-          420, "sdks java", ALL, waits=True, group="clients"),
+    Suite("runner", "tests/run repeats what has changed, and leaves nothing; the GitHub workflows",
+          scripts("tidy", "runner workflows"), 40, "build git sdks lint", FULL, preset=None, waits=True,
+          reads_whole_tree=True),
+
+    folder("core", "Kills, restarts, fleets of caching clients, and the harness", without="limits sanitized smoke"),
+    folder("tables", "ringctl's tables, imports and exports"),
+    folder("faults", "Faults under checked load, copies of a cluster, and the runbooks of recovery"),
+    folder("scaling", "Moves, splits, and changes of the replicas and coordinators", without="growth scaling volume"),
+    folder("compat", "The data of earlier releases, and rolling upgrades"),
+    folder("dynamodb", "The DynamoDB API through the SDKs and the AWS command line"),
+    folder("redis", "The Redis port against real Redis servers, through libraries, and while nodes die",
+           "redis haproxy"),
+    folder("key_value", "Buckets, watches and locks in ringctl and in each language", "packaging go java haproxy",
+           reads_whole_tree=True),
+    folder("sdk_cache", "The cache of the SDKs for Python, JavaScript, Go and Java", "git packaging go java prometheus",
+           without="services other_clients go_portability", reads_whole_tree=True),
+    folder("throttling", "Each path of the DynamoDB API reports a throttled step at once", only="paths"),
+    folder("access", "Authentication, policies, MFA and the audit trail, on every path"),
+    folder("standalone", "`ringleader start`, and tables from templates"),
+    folder("jobs", "Backups, restores, imports, exports and triggers"),
+    folder("integrity", "Damaged logs, blocks and files of real servers"),
+    folder("encryption", "TLS, encryption at rest, and gRPC's standard services"),
+    folder("gateways", "ring-gateway: readiness, stops, and checked load behind HAProxy", "haproxy prometheus"),
+    folder("regions", "Global tables, and the loss of a region", "network"),
+    folder("operations", "An operator's mistakes, and top, slow and doctor", "network", without="walkthrough careless"),
+    folder("sick", "Real servers with a cut link, dropped large packets, a hung disk, a full log pipe or no DNS",
+           "network"),
+    folder("monitoring", "A real Prometheus, the alerts and the dashboard", "prometheus"),
     Suite("docs", "The manual's links, references, commands and C++ snippets", scripts("docs"), 100, "sdks", FULL,
           waits=True, reads_whole_tree=True),
-    Suite("metrics", "A real Prometheus, the alerts and the dashboard", scripts("cluster/monitoring"), 100,
-          "sdks prometheus", FULL, waits=True),
+    Suite("release", "The archive, the npm package, the wheel and the Debian packages, and the examples on them",
+          scripts("packages", without="images"), 400, "examples sdks packaging", FULL, waits=True,
+          reads_whole_tree=True),
+    Suite("install", "An application builds against the installed C++ library",
+          [["sh", "tests/unit/client/install_test.sh", "build"]], 30, tier=FULL, targets="cluster_tests"),
+    Suite("helm", "The Helm chart, and its commands as processes", scripts("kubernetes"), 100, "sdks network", FULL,
+          waits=True),
     # Chromium aborts its requests when Docker adds a network interface.
     Suite("console", "The web console in headless Chromium", [["tests/cluster/console/run"]], 300, "sdks browser", FULL,
           waits=True, exclusive=True),
@@ -194,6 +163,34 @@ SUITES = [
            ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
             "split,kill,pause,partition,one-way,client-pause,client-partition", "--seed", "1"]],
           200, "sdks network go packaging", FULL, waits=True, exclusive=True),
+    Suite("deploy", "The compose files, HAProxy's files, systemd's units and deploy/build, without containers",
+          scripts("compose", "balancer_files build files units"), 30, "sdks packaging docker haproxy", FULL,
+          waits=True, reads_whole_tree=True),
+    # The kernel may give all containers together the share of one thread, which starves a cluster beside other tests.
+    Suite("compose", "The README and the tutorial with compose, and the image",
+          scripts("compose", "compose entrance image"), 900, "examples sdks packaging docker haproxy", FULL,
+          waits=True, exclusive=True, alone=True, seconds_max=3000),
+
+    Suite("sdk_cache-depth", "Services with OpenTelemetry, the other clients of Go and Java, and other systems",
+          scripts("cluster/sdk_cache", "services other_clients go_portability"), 1200, "sdks go java prometheus", ALL,
+          waits=True, seconds_max=3000, group="clients"),
+    Suite("retries", "The current SDKs under throttling, and redis-py and Jedis during an outage",
+          scripts("cluster/throttling", without="paths"), 300, "sdks go java", ALL, waits=True, group="clients"),
+    Suite("cluster-load", "Real processes with much data, growth, bad input and full disks",
+          [*scripts("cluster/scaling", "volume scaling"), *scripts("cluster/core", "limits")], 400, "sdks", ALL,
+          waits=True, group="faults"),
+    Suite("growth", "A default cluster splits for each of its reasons, and for no other",
+          scripts("cluster/scaling", "growth"), 300, "sdks", ALL, waits=True, alone=True, group="faults"),
+    Suite("damaged-files", "The loss of every kind of file",
+          [["env", "DAMAGE_ALL=1", ONE, "tests/cluster/integrity/files_test.py"]], 1500, "sdks", ALL, waits=True,
+          seconds_max=3600, alone=True, group="faults"),
+    Suite("walkthrough", "The manual's three hosts without Docker", scripts("cluster/operations", "walkthrough"), 200,
+          "sdks network haproxy", ALL, waits=True, alone=True, group="faults"),
+    Suite("careless", "An operator who runs commands at random",
+          [["env", f"CARELESS_SEED={seed}", ONE, "tests/cluster/operations/careless_test.py"] for seed in (1, 2, 3)],
+          600, "sdks network", ALL, waits=True, group="faults"),
+    Suite("kcl", "The manual's example for the Kinesis Client Library", scripts("cluster/kcl"), 420, "sdks java", ALL,
+          waits=True, group="clients"),
     Suite("nemesis-sdks", "Four SDKs at their defaults count exactly, behind a balancer that cuts connections",
           [["python3", "tests/cluster/nemesis", "--minutes", "2", "--sdks", "--partitions", "0", "--faults",
             "split,kill,pause", "--seed", "1"]], 300, "sdks network go java packaging", ALL, waits=True,
@@ -232,19 +229,10 @@ SUITES = [
     Suite("model", "Every state of the cache protocol, within bounds", [["build/bin/lease-check"]], 60, tier=FULL),
 
     # deploy/up builds too, so no other target of that folder may follow `all`.
-    Suite("examples", "The chat service in C++, Python and JavaScript, on the installed packages",
-          scripts("packages", "examples"), 150, "examples sdks packaging", FULL, targets="all",
+    Suite("up", "deploy/up and deploy/down", [["tests/compose/up_test.sh"]], 100, "sdks network", FULL, targets="all",
           waits=True),
-    Suite("install", "An application builds against the installed C++ library",
-          [["sh", "tests/unit/client/install_test.sh", "build"]], 30, tier=FULL, targets="all"),
     Suite("subproject", "An application builds the C++ library with FetchContent",
           [["sh", "tests/unit/client/subproject_test.sh"]], 400, "build git", ALL, preset=None, group="clients"),
-    # The kernel may give all containers together the share of one thread, which starves a cluster beside other tests.
-    Suite("compose", "The compose files, the README, the tutorial, systemd's units and deploy/up",
-          [*scripts("compose", without="month earlier_release no_outage hosts include key_value"),
-           ["tests/compose/up_test.sh"]], 1500,
-          "examples sdks packaging docker haproxy", FULL, targets="all", waits=True, exclusive=True,
-          alone=True, seconds_max=3000),
     Suite("compose-month", "A month of a compose cluster with its alerts, and the volumes of an earlier release",
           scripts("compose", "month earlier_release"), 1200, "examples sdks packaging docker", ALL, targets="all",
           waits=True, exclusive=True, alone=True, seconds_max=3000, group="deployment"),
@@ -256,19 +244,20 @@ SUITES = [
           exclusive=True, alone=True, group="compose"),
     Suite("images", "The images of deploy/release", scripts("packages", "images"), 300, "sdks packaging docker", ALL,
           targets="all", waits=True, exclusive=True, group="deployment"),
-    Suite("packages", "The Debian packages in a clean system", scripts("packages", "packages"), 600, "sdks packaging",
-          ALL, targets="all", waits=True, exclusive=True, seconds_max=1800, group="deployment"),
     Suite("lint", "clang-tidy, flake8, mypy and shellcheck on new files; clang's lock analysis",
           [*scripts("tidy", "lint"), ["python3", "tests/tidy/lint.py"]], 850, "lint examples", FULL, targets="all",
           seconds_max=2700, reads_whole_tree=True),
 
-    Suite("asan", "The tests of unit-first under the address and undefined-behaviour sanitizers", [], 60, tier=FULL,
+    Suite("address", "One real cluster under the address sanitizer serves every interface through a failover",
+          scripts("cluster/core", "sanitized"), 60, "clang sdks packaging", FULL, preset="address",
+          targets="ring-node ring-coordinator", clients="ringctl ring-history", waits=True),
+    Suite("asan", "The tests of unit-first under the address and undefined-behaviour sanitizers", [], 60, tier=ALL,
           preset="asan", units=Units("first"), group="sanitizers"),
     Suite("asan-worlds", "Two seeds of each world under those sanitizers", [seeds("worlds", 1, 2, "build-asan")], 300,
-          tier=FULL, preset="asan", group="sanitizers"),
-    Suite("asan-core", "The tests of unit-core under those sanitizers", [], 400, tier=FULL, preset="asan",
+          tier=ALL, preset="asan", group="sanitizers"),
+    Suite("asan-core", "The tests of unit-core under those sanitizers", [], 400, tier=ALL, preset="asan",
           units=Units("core", without="first"), group="sanitizers"),
-    Suite("asan-unit", "The remaining unit tests without gRPC under those sanitizers", [], 900, tier=FULL,
+    Suite("asan-unit", "The remaining unit tests without gRPC under those sanitizers", [], 900, tier=ALL,
           preset="asan", units=Units(without="core grpc"), seconds_max=1800, group="sanitizers"),
     Suite("asan-grpc", "The unit tests with gRPC under those sanitizers", [], 100, tier=ALL, preset="asan",
           units=Units("grpc", launcher=BESIDE_GRPC), group="sanitized-servers"),

@@ -113,6 +113,8 @@ def require_preloaded_libraries(words: list[str]) -> None:
 class Cluster:
     """with Cluster(nodes=3) as cluster: ..."""
 
+    log_lines = 15  # that a failure shows of each log
+
     def __init__(self, nodes=3, coordinators=1, partitions=16, replicas=3, node_options=(),
                  coordinator_options=(), secure=False):
         self.directory = tempfile.mkdtemp(prefix="ringleader-test-")
@@ -197,7 +199,7 @@ class Cluster:
         assert not crashed, f"{', '.join(crashed)} crashed"
 
     def ends_of_logs(self) -> str:
-        return "".join(f"--- {name}{self.ending(name)}: the end of its log\n{self.log(name)}\n"
+        return "".join(f"--- {name}{self.ending(name)}: the end of its log\n{self.log(name, self.log_lines)}\n"
                        for name in self.commands)
 
     def has_crashed(self, name: str) -> bool:

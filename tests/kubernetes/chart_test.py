@@ -1,4 +1,4 @@
-"""Checks the Helm chart without Kubernetes. It needs root, PyYAML, and `helm` in PATH, so tests/run leaves it out."""
+"""Checks the Helm chart without Kubernetes. It needs root, and installs `helm` from conda-forge."""
 
 import http.client
 import json
@@ -16,6 +16,7 @@ from pathlib import Path
 import yaml
 
 from pods import PROGRAMS, Manifest, Pod, Pods, pods_of
+from suite import conda_package
 
 ROOT = Path(__file__).resolve().parents[2]
 CHART = ROOT / "deploy" / "helm" / "ringleader"
@@ -31,8 +32,12 @@ KEYLESS = {"webIdentity": {"kubernetesIssuer": "https://kubernetes.default.svc.c
 VARIANTS = [{}, SECURED, OPEN, AUTOSCALED, KEYLESS, {"backup": {"s3": S3}, "onePerMachine": False}]
 
 
+def helm_program() -> str:
+    return conda_package("kubernetes-helm") + "/bin/helm"
+
+
 def helm(words: list[str], values: Manifest) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(["helm", *words, CHART, "--set", "image.repository=ringleader", "--values", "-"],
+    return subprocess.run([helm_program(), *words, CHART, "--set", "image.repository=ringleader", "--values", "-"],
                           input=json.dumps(values), capture_output=True, text=True)
 
 
@@ -262,5 +267,6 @@ class RunningTest(unittest.TestCase):
 
 
 def setUpModule():
+    helm_program()  # The namespace has no network.
     if "RING_IN_NAMESPACES" not in os.environ:
         os.execvp("unshare", ["unshare", "--net", "--mount", "env", "RING_IN_NAMESPACES=1", sys.executable, *sys.argv])

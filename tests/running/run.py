@@ -123,7 +123,7 @@ class Run:
 
     def run(self) -> Counts:
         started = time.monotonic()
-        if not all(self.configure(preset) for preset in sorted({each.preset for each in self.suites if each.preset})):
+        if not all(map(self.configure, sorted({preset for suite in self.suites for preset in suite.presets()}))):
             return Counts(failed=1)
         self.plan()
         schedule: Schedule = Schedule(self.jobs, self.launcher, lambda job, output: self.report(schedule, job, output))

@@ -45,8 +45,7 @@ class Job:
 
     @property
     def targets(self) -> set[tuple[str, str]]:
-        preset = self.suite.preset
-        return {(preset, target) for target in self.suite.targets_of(self.words)} if preset else set()
+        return set(self.suite.targets_of(self.words))
 
 
 def take_turns(one: Suite, other: Suite) -> bool:
@@ -85,23 +84,27 @@ class Schedule:
 
     def build(self) -> None:
         for suite in {job.suite.name: job.suite for job in self.jobs}.values():
-            missing = {target for job in self.jobs if job.suite is suite for target in job.targets} - set(self.is_built)
-            if not missing or suite.preset is None:
-                continue
-            started = time.monotonic()
-            words = ["env", f"BUILD_FOLDER={folder_of(suite.preset)}", "deploy/build", *(name for _, name in missing)]
-            ended = self.launcher.run(words, BUILD_SECONDS_MAX, IDLE, shows_output=True)
-            is_built = ended.exit_code == 0
-            if self.launcher.stopped.is_set():
-                break
-            with self.changed:
-                if (seconds := time.monotonic() - started) > 10 or not is_built:
-                    print(f"build for {suite.name}: {'ok' if is_built else 'FAILED'} in {seconds:.0f} s", flush=True)
-                self.build_seconds[suite.name] = ended.processor_seconds
-                self.is_built |= dict.fromkeys(missing, is_built)
-                self.changed.notify_all()
+            for preset in suite.presets():
+                missing = {target for job in self.jobs if job.suite is suite for target in job.targets
+                           if target[0] == preset and target not in self.is_built}
+                if missing and not self.launcher.stopped.is_set():
+                    self.build_targets(suite, preset, missing)
         with self.changed:
             self.is_building = False
+            self.changed.notify_all()
+
+    def build_targets(self, suite: Suite, preset: str, targets: set[tuple[str, str]]) -> None:
+        started = time.monotonic()
+        words = ["env", f"BUILD_FOLDER={folder_of(preset)}", "deploy/build", *(name for _, name in targets)]
+        ended = self.launcher.run(words, BUILD_SECONDS_MAX, IDLE, shows_output=True)
+        if self.launcher.stopped.is_set():
+            return
+        is_built = ended.exit_code == 0
+        with self.changed:
+            if (seconds := time.monotonic() - started) > 10 or not is_built:
+                print(f"build for {suite.name}: {'ok' if is_built else 'FAILED'} in {seconds:.0f} s", flush=True)
+            self.build_seconds[suite.name] = self.build_seconds.get(suite.name, 0) + ended.processor_seconds
+            self.is_built |= dict.fromkeys(targets, is_built)
             self.changed.notify_all()
 
     def is_ready(self, job: Job) -> bool:

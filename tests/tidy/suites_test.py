@@ -11,8 +11,6 @@ from pathlib import Path
 from suites import GROUPS, SUITES, Tier
 
 ROOT = Path(__file__).resolve().parents[2]
-# Debian does not package helm.
-RUN_BY_HAND = {"tests/kubernetes/chart_test.py"}
 
 
 def packages_of(*groups: str) -> set[str]:
@@ -31,7 +29,7 @@ class SuitesTest(unittest.TestCase):
         commands = "".join(" ".join(words) + "\n" for suite in SUITES for words in suite.commands)
         found = subprocess.check_output(["git", "ls-files", "tests/*_test.py", "tests/*_test.sh"], cwd=ROOT, text=True)
         unused = {path for path in found.split() if path not in commands}
-        self.assertEqual(unused, RUN_BY_HAND)
+        self.assertEqual(unused, set())
 
     def test_a_whole_run_installs_the_packages_of_every_suite(self) -> None:
         self.assertEqual(packages_of(*{group for suite in SUITES for group in suite.groups()}), packages_of("test"))
@@ -64,9 +62,10 @@ class SuitesTest(unittest.TestCase):
         self.assertEqual({suite.group for suite in SUITES if suite.tier == Tier.ALL or suite.group}, set(GROUPS))
 
     def test_nothing_is_built_beside_the_tests_that_build(self) -> None:
-        targets = [target for suite in SUITES if suite.preset == "release"
-                   for words in suite.commands for target in suite.targets_of(words)]
-        self.assertEqual(set(targets[targets.index("all"):]), {"all"})
+        targets = [target for suite in SUITES for words in suite.commands
+                   for preset, target in suite.targets_of(words) if preset == "release"]
+        first = targets.index("all")
+        self.assertEqual(set(targets[first:]) - set(targets[:first]), {"all"})
 
     def test_another_system_is_pointed_to_compose(self) -> None:
         # One system has no apt. The stand-in for the other's apt-get cannot satisfy any request.

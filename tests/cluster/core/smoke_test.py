@@ -19,13 +19,19 @@ KEYS = [f"key-{number}" for number in range(20)]
 class SmokeTest(unittest.TestCase):
     def setUp(self):
         http_port, redis_port = free_port(), free_port()
-        self.cluster = self.enterContext(Cluster(partitions=4, coordinator_options=(
-            "--dynamodb-listen", f"127.0.0.1:{http_port}", "--redis-listen", f"127.0.0.1:{redis_port}")))
+        self.url = f"http://127.0.0.1:{http_port}"
+        self.cluster = Cluster(partitions=4, coordinator_options=(
+            "--dynamodb-listen", f"127.0.0.1:{http_port}", "--redis-listen", f"127.0.0.1:{redis_port}"))
+        self.prepare(self.cluster)
+        self.enterContext(self.cluster)
         self.redis = redis.Redis("127.0.0.1", redis_port)
         self.addCleanup(self.redis.connection_pool.disconnect)
-        self.table = boto3.resource("dynamodb", endpoint_url=f"http://127.0.0.1:{http_port}").create_table(
+        self.table = boto3.resource("dynamodb", endpoint_url=self.url).create_table(
             TableName="counters", KeySchema=key_schema("id"), AttributeDefinitions=definitions("id"),
             BillingMode="PAY_PER_REQUEST")
+
+    def prepare(self, cluster):
+        """Lets a subclass change the cluster before it starts."""
 
     def count_to(self, expected):
         for key in KEYS:
@@ -40,7 +46,8 @@ class SmokeTest(unittest.TestCase):
         await_true(120, lambda: count() >= before + 50, lambda: f"{count() - before} invalidations")
 
     def test_every_interface_keeps_its_writes_when_a_leader_dies(self):
-        with History(self.cluster, "--clients", "4", "--caching", "2", "--reads-percent", "90") as history:
+        with History(self.cluster, "--clients", "4", "--caching", "2", "--reads-percent", "90", "--think-us", "2000",
+                     seconds=3600) as history:
             self.count_to(1)
             self.await_invalidations(NODES)
             leaders = self.cluster.leaders_by_node()
