@@ -2,9 +2,8 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { setTimeout as sleep } from "node:timers/promises";
 import {
-  auditEvents, control, createTable, dynamodb, gateway, OPEN, openAs, pageTest, picture, pids, press, redisPort,
+  auditEvents, control, createTable, dynamodb, OPEN, openAs, pageTest, picture, press, redisPort,
   request, shows, until,
 } from "./harness.mjs";
 
@@ -18,23 +17,26 @@ const put = (TableName, Item) => dynamodb("PutItem", { TableName, Item });
 function testAge() {
   pageTest("age: every page is marked within 5 s of a hung server, and recovers", async (page) => {
     await page.clock.install();
-    // An attempt is repeated, because an answer from before the pause can reach a busy browser late.
-    const isMarked = async (name) => {
+    const pending = new Set();
+    page.on("request", (each) => pending.add(each));
+    for (const end of ["requestfinished", "requestfailed"]) page.on(end, (each) => pending.delete(each));
+    for (const path of PAGES) {
+      const name = path.split("/")[0];
+      await page.goto(`${OPEN}/console/#${path}`);
       await page.locator(`#${name}:visible:not(.stale)`).waitFor();
-      process.kill(pids["gateway-0"], "SIGSTOP");
-      try {
-        await sleep(100);
-        await page.clock.runFor(4900);
-        await picture(page, `old-${name}`);
-        assert.equal(await page.locator("#overview.old #tiles .good").count(), 0);
-        return /This page is old.*does not answer/.test(await page.textContent("#error"));
-      } finally {
-        process.kill(pids["gateway-0"], "SIGCONT");
-      }
-    };
-    for (const name of PAGES) {
-      await page.goto(`http://127.0.0.1:${gateway.port}/console/#${name}`);
-      await until(() => isMarked(name.split("/")[0]));
+      // The server counts as hung once every earlier answer has arrived, and a check waits for its own.
+      const held = new Map();
+      await page.route("**", (route) => held.set(route.request(), route));
+      await page.clock.runFor(1600);
+      await until(() => [...pending].every((each) => held.has(each))
+        && [...held.keys()].some((each) => each.url().endsWith("/session")));
+      await page.clock.runFor(3400);
+      await picture(page, `old-${name}`);
+      assert.equal(await page.locator(`#${name}.old`).count(), 1, name);
+      assert.equal(await page.locator("#tiles .good:visible").count(), 0);
+      assert.match(await page.textContent("#error"), /This page is old.*does not answer/);
+      await page.unrouteAll();
+      await Promise.allSettled([...held.values()].map((route) => route.continue()));
       await isFresh(page);
     }
   });

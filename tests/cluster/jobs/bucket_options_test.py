@@ -91,28 +91,28 @@ class BucketOptionsTest(SmallClusterTest):
         self.assertEqual(self.load("joined", S3BucketOwner="1" * 12), "S3AccessDenied")
 
     def test_a_new_leader_does_not_download_a_verified_backup_again(self) -> None:
-        def reads(backup: str) -> int:
-            return sum(bool(re.match(f"GET /{BUCKET}/backups/{backup}/(?!manifest)", each))
-                       for each in list(self.s3.requests))
+        def downloads():
+            matches = [re.match(f"GET /{BUCKET}/backups/([^/]+)/(?!manifest)", each) for each in list(self.s3.requests)]
+            return [match[1] for match in matches if match]
 
-        def back_up_and_restart() -> str:
+        def back_up():
             self.cluster.ringctl("backup", "create", table)
             listed = self.cluster.call("ListBackups", TableName=table)["BackupSummaries"]
-            backup = max(each["BackupArn"] for each in listed).split("/")[-1]
+            return max(each["BackupArn"] for each in listed).split("/")[-1]
+
+        def verify_in_a_new_term(*backups):
             self.cluster.kill("coordinator-0")
             self.cluster.start("coordinator-0")
-            await_true(180, lambda: reads(backup) > 0, lambda: self.s3.requests[-20:])
+            await_true(180, lambda: set(backups) <= set(downloads()), lambda: self.s3.requests[-20:])
             self.cluster.await_health(120)
-            return backup
 
         table = self.cluster.create_table("id")
         self.cluster.call("PutItem", TableName=table, Item=strings(id="a", text="x" * 10_000))
-        # A kill may come before a reading is recorded, so one term without a download is enough.
-        first = back_up_and_restart()
-
-        def is_spared() -> bool:
-            before = reads(first)
-            back_up_and_restart()
-            time.sleep(1)
-            return reads(first) == before
-        self.assertTrue(any(is_spared() for _ in range(4)))
+        backups = back_up(), back_up()
+        verify_in_a_new_term(*backups)
+        # The leader records one reading before it begins the next.
+        recorded = min(backups, key=downloads().index)
+        before = downloads().count(recorded)
+        verify_in_a_new_term(back_up())
+        time.sleep(1)  # A wrong download may be the last of the term.
+        self.assertEqual(downloads().count(recorded), before)
