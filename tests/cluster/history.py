@@ -21,7 +21,7 @@ from cluster import BIN
 
 
 class History:
-    def __init__(self, cluster, *words, table="history", seconds=300, launcher=(), programs=BIN):
+    def __init__(self, cluster, *words, table="history", seconds=3600, launcher=(), programs=BIN):
         """`launcher`: words before the command, which replace themselves by it."""
         self.words = [*launcher, f"{programs}/ring-history", "--coordinators", cluster.coordinators, "--table", table,
                       "--seconds", str(seconds), *words]

@@ -26,7 +26,7 @@ class SanitizedTest(smoke_test.SmokeTest):
         self.watch = self.bucket.watch("n")
         self.lock = client.lock("held", term=WAIT_S)
         relayed = self.enterContext(History(self.cluster, "--route", "coordinators", "--clients", "2", "--caching", "1",
-                                            "--think-us", "20000", table="relayed", seconds=3600))
+                                            "--think-us", "20000", table="relayed"))
         self.addCleanup(relayed.stop)  # It checks what the Data service has answered.
 
     def prepare(self, cluster):

@@ -46,8 +46,7 @@ class SmokeTest(unittest.TestCase):
         await_true(120, lambda: count() >= before + 50, lambda: f"{count() - before} invalidations")
 
     def test_every_interface_keeps_its_writes_when_a_leader_dies(self):
-        with History(self.cluster, "--clients", "4", "--caching", "2", "--reads-percent", "90", "--think-us", "2000",
-                     seconds=3600) as history:
+        with History(self.cluster, "--clients", "4", "--caching", "2", "--reads-percent", "90") as history:
             self.count_to(1)
             self.await_invalidations(NODES)
             leaders = self.cluster.leaders_by_node()

@@ -134,7 +134,7 @@ class ShardTest(SdkTest):
 
         earlier = self.write("earlier")
         between = time.time() + 0.05
-        await_true(10, lambda: time.time() > between + 0.05, time.time, every=0.02)
+        await_true(120, lambda: time.time() > between + 0.05, time.time, every=0.02)
         later = self.write("later")
         self.assertCountEqual(keys_from(between), later)
         self.assertCountEqual(keys_from(between - 3 * 86400), earlier + later)

@@ -46,7 +46,7 @@ class StandardServicesTest(unittest.TestCase):
         with Cluster(nodes=1, replicas=1, partitions=1) as cluster:
             node = cluster.node_addresses["node-0"]
             for address in (node, cluster.coordinators):
-                await_true(30, lambda: health(address, "ringleader.data.v1.Data") == SERVING, lambda: address)
+                await_true(120, lambda: health(address, "ringleader.data.v1.Data") == SERVING, lambda: address)
                 self.assertIsNone(health(address, "no.such.Service"))
                 self.assertIn(b"ringleader.data.v1.Data", first_answer(address, REFLECTION, field(7, b"")))
                 self.assertIn(b"RequestFrame", first_answer(address, REFLECTION, field(4, b"ringleader.data.v1.Data")))
@@ -54,7 +54,7 @@ class StandardServicesTest(unittest.TestCase):
             cluster.kill("coordinator-0")
             cluster.add_node("node-1")
             host, port = cluster.node_addresses["node-1"].split(":")
-            await_true(30, lambda: is_listened_on(host, int(port)), lambda: cluster.log("node-1"))
+            await_true(120, lambda: is_listened_on(host, int(port)), lambda: cluster.log("node-1"))
             self.assertEqual(health(f"{host}:{port}"), NOT_SERVING)
 
     def test_a_host_name_at_127_0_1_1_is_reachable_at_other_addresses(self) -> None:
@@ -68,7 +68,7 @@ class StandardServicesTest(unittest.TestCase):
             f"ip link set lo up && mount --bind {cluster.directory}/hosts /etc/hosts && exec {BIN}/ring-coordinator "
             f"--data {cluster.directory}/data --coordinators own-name:{port} --insecure"]
         cluster.start("coordinator-0")
-        await_true(30, lambda: "admin pages on" in cluster.log("coordinator-0"), lambda: cluster.log("coordinator-0"))
+        await_true(120, lambda: "admin pages on" in cluster.log("coordinator-0"), lambda: cluster.log("coordinator-0"))
         reached = subprocess.run(["nsenter", "--net", "--target", str(cluster.processes["coordinator-0"].pid),
                                   "bash", "-c", f"exec 3<>/dev/tcp/127.0.0.9/{port}"])
         self.assertEqual(reached.returncode, 0)

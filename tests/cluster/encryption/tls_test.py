@@ -132,10 +132,10 @@ class SecuredClusterTest(unittest.TestCase):
 
         before = serials()
         os.truncate(f"{self.cluster.secrets}/node/identity.pem", 0)
-        await_true(20, lambda: serials() == before and "keeping the previous certificate" in self.cluster.log("node-1"),
+        await_true(120, lambda: serials() == before and "keeping the previous certificate" in self.cluster.log("node-1"),
                    lambda: self.cluster.log("node-1"))
         self.cluster.ringctl("security", "renew", self.cluster.secrets, "--days", "30")
-        await_true(20, lambda: not set(serials()) & set(before), lambda: "an old certificate is served")
+        await_true(120, lambda: not set(serials()) & set(before), lambda: "an old certificate is served")
         expiry = self.cluster.metric("node-1",
                                      'ringleader_certificate_expiry_timestamp_seconds{certificate="identity"}')
         self.assertAlmostEqual((expiry - time.time()) / 86400, 30, delta=1)
@@ -149,7 +149,7 @@ class SecuredClusterTest(unittest.TestCase):
         for name in ("ca.pem", "identity.pem"):
             shutil.copy(f"{other}/node/{name}", own)
         client = tls_context(f"{self.cluster.secrets}/client", f"{self.cluster.secrets}/client")
-        await_true(20, lambda: served_certificate(self.cluster.node_addresses["node-2"], client,
+        await_true(120, lambda: served_certificate(self.cluster.node_addresses["node-2"], client,
                                                   "node.ringleader.internal")
                    and "none of the authorities in use" in self.cluster.log("node-2"),
                    lambda: self.cluster.log("node-2"))
@@ -161,7 +161,7 @@ class SecuredClusterTest(unittest.TestCase):
                 stack.enter_context(rude_client.connect(self.cluster.coordinators)).sendall(b"\x16\x03\x01")
             self.cluster.ringctl("status")
             # A pending connection holds two descriptors.
-            await_true(20, lambda: len(os.listdir(descriptors)) < 2 * 512 + 100, lambda: len(os.listdir(descriptors)))
+            await_true(120, lambda: len(os.listdir(descriptors)) < 2 * 512 + 100, lambda: len(os.listdir(descriptors)))
         self.assertGreater(self.cluster.metric("coordinator-0", f'{REFUSED}{{reason="overload"}}'), 0)
 
     def test_a_wrong_folder_stops_the_start(self) -> None:

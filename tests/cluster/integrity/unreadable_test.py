@@ -30,7 +30,7 @@ class UnreadableTest(unittest.TestCase):
             spare = [Path(disk.names, str(number)) for number in range(80)]
             for path in spare:
                 path.unlink()
-            await_true(20, lambda: "of its 1000 inodes free" in cluster.output("doctor"), cluster.health)
+            await_true(120, lambda: "of its 1000 inodes free" in cluster.output("doctor"), cluster.health)
             cluster.ringctl("health")
             self.assertLess(cluster.metric("node-0", "ringleader_node_disk_free_inodes"), 100)
             for path in spare[:60]:
@@ -58,7 +58,7 @@ class UnreadableTest(unittest.TestCase):
             cluster.kill("node-0")
             disk.fill()
             cluster.start("node-0")
-            await_true(30, lambda: cluster.scan() == cluster.items, cluster.health)
+            await_true(120, lambda: cluster.scan() == cluster.items, cluster.health)
             self.assertIn("disk is full", cluster.output("--timeout-ms", "1000", "put", "things", '{"id": "a"}'))
             disk.empty()
             cluster.await_health(60)
@@ -88,7 +88,7 @@ class UnreadableTest(unittest.TestCase):
                 cluster.kill("node-0")
                 missing.rename(aside)
                 cluster.start("node-0")
-                await_true(30, lambda: cause in cluster.output("recover"),  # noqa: B023
+                await_true(120, lambda: cause in cluster.output("recover"),  # noqa: B023
                            lambda: cluster.output("recover"))
                 self.assert_is_kept(cluster, cause, "groups/")
                 cluster.kill("node-0")

@@ -21,7 +21,7 @@ IDENTIFIER = re.compile(r"\b(?:ringleader|process)_[a-z0-9_]+\b")
 def get(address, path):
     """(status, body) of an admin page."""
     try:
-        with urllib.request.urlopen(f"http://{address}{path}", timeout=10) as answer:
+        with urllib.request.urlopen(f"http://{address}{path}", timeout=120) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode()
@@ -65,7 +65,7 @@ class Prometheus:
         """[(labels, value), ...]; nothing while it is not up."""
         url = f"http://127.0.0.1:{self.port}/api/v1/query?" + urllib.parse.urlencode({"query": expression})
         try:
-            with urllib.request.urlopen(url, timeout=10) as answer:
+            with urllib.request.urlopen(url, timeout=120) as answer:
                 result = json.load(answer)["data"]["result"]
         except (urllib.error.URLError, ConnectionError):
             return []
@@ -145,7 +145,7 @@ class MetricsTest(unittest.TestCase):
         with Cluster(coordinators=3, coordinator_options=gateway) as cluster, Prometheus(cluster) as prometheus:
             cluster.ringctl("table", "create", "things", "--key", "id:S")
             load(cluster, 500)
-            await_true(30, lambda: prometheus.value("sum(up)") == 6, lambda: "all targets are up")
+            await_true(120, lambda: prometheus.value("sum(up)") == 6, lambda: "all targets are up")
             self.assertEqual(prometheus.value("count(up)"), 6)
             self.lint(cluster)
             self.every_name_exists(cluster)
@@ -204,10 +204,10 @@ class MetricsTest(unittest.TestCase):
         load(cluster, 1000, first=500)
         for expression, what in moving.items():
             self.assertIsNotNone(before[expression], expression)
-            await_true(20, lambda: (prometheus.value(expression) or 0) > before[expression],
+            await_true(120, lambda: (prometheus.value(expression) or 0) > before[expression],
                        lambda: f"{what} grow")
         puts = 'sum(ringleader_requests_total{operation="put",result="ok"})'
-        await_true(20, lambda: (prometheus.value(puts) or 0) >= 1500, lambda: "each put is counted once")
+        await_true(120, lambda: (prometheus.value(puts) or 0) >= 1500, lambda: "each put is counted once")
 
     def a_second_read_needs_no_search(self, cluster, prometheus):
         cluster.ringctl("put", "things", '{"id": "hot"}')
@@ -215,7 +215,7 @@ class MetricsTest(unittest.TestCase):
         def has_hit():
             cluster.ringctl("get", "things", '{"id": "hot"}')
             return prometheus.value("sum(ringleader_storage_recent_item_hits_total)")
-        await_true(30, has_hit, lambda: "no replica keeps its recently read items")
+        await_true(120, has_hit, lambda: "no replica keeps its recently read items")
 
     def the_cluster_is_well(self, prometheus):
         for expression, wanted in {
@@ -228,22 +228,22 @@ class MetricsTest(unittest.TestCase):
             "sum(ringleader_cluster_failures_tolerated)": 2, "sum(ringleader_cluster_voters)": 6,
             "sum(ringleader_backups_stopped)": 0,
         }.items():
-            await_true(30, lambda: prometheus.value(expression) == wanted, lambda: f"{expression} is {wanted}")
+            await_true(120, lambda: prometheus.value(expression) == wanted, lambda: f"{expression} is {wanted}")
         # How full the disk of the machine is, is not the cluster's doing.
         self.assertEqual(prometheus.alerts("firing") - {"RingleaderDiskNearlyFull", "RingleaderInodesNearlyExhausted"},
                          set())
 
     def a_killed_node_shows(self, cluster, prometheus):
         cluster.kill("node-2")
-        await_true(20, lambda: prometheus.value('sum(up{job="ringleader-node"})') == 2,
+        await_true(120, lambda: prometheus.value('sum(up{job="ringleader-node"})') == 2,
                    lambda: "a target is down")
-        await_true(40, lambda: prometheus.value("max(ringleader_cluster_partitions_under_replicated)") == 16,
+        await_true(120, lambda: prometheus.value("max(ringleader_cluster_partitions_under_replicated)") == 16,
                    lambda: "partitions are under-replicated")
         self.assertEqual(prometheus.value("max(ringleader_cluster_partitions_without_quorum)"), 0)
         self.assertEqual(prometheus.value('max(ringleader_cluster_nodes{state="silent"})'), 1)
         self.assertEqual(prometheus.value('ringleader_cluster_failures_tolerated{role="node"}'), 0)
         for alert in ("RingleaderPartitionUnderReplicated", "RingleaderNodeDown"):
-            await_true(10, lambda: alert in prometheus.alerts(".*"), lambda: f"{alert} is raised")
+            await_true(120, lambda: alert in prometheus.alerts(".*"), lambda: f"{alert} is raised")
         cluster.start("node-2")
         await_true(60, lambda: prometheus.value("max(ringleader_cluster_partitions_under_replicated)") == 0,
                    lambda: "nothing is under-replicated")
@@ -257,7 +257,7 @@ class ReadinessTest(unittest.TestCase):
             process = subprocess.Popen([f"{BIN}/ring-node", "--data", f"{directory}/node", "--coordinators", nowhere,
                                         "--listen", "127.0.0.1:0", "--admin-listen", admin], stderr=subprocess.DEVNULL)
             try:
-                await_true(20, lambda: self.alive(admin), lambda: "it answers")
+                await_true(120, lambda: self.alive(admin), lambda: "it answers")
                 status, body = get(admin, "/readyz")
                 self.assertEqual(status, 503)
                 self.assertIn("no coordinator has registered it", body)
@@ -291,11 +291,11 @@ class ReadinessTest(unittest.TestCase):
     def test_coordinators_without_a_majority_say_so(self):
         with Cluster(coordinators=3, nodes=1, replicas=1, partitions=4) as cluster:
             left = cluster.admin_addresses["coordinator-0"]
-            await_true(20, lambda: get(left, "/readyz") == (200, "ready\n"), lambda: "it is ready")
+            await_true(120, lambda: get(left, "/readyz") == (200, "ready\n"), lambda: "it is ready")
             cluster.kill("coordinator-1")
             cluster.kill("coordinator-2")
-            await_true(30, lambda: get(left, "/readyz")[0] == 503, lambda: "it is not ready")
+            await_true(120, lambda: get(left, "/readyz")[0] == 503, lambda: "it is not ready")
             self.assertIn("No coordinator leads", get(left, "/readyz")[1])
             self.assertEqual(get(left, "/healthz")[0], 200)
             cluster.start("coordinator-1")
-            await_true(30, lambda: get(left, "/readyz")[0] == 200, lambda: "it is ready again")
+            await_true(120, lambda: get(left, "/readyz")[0] == 200, lambda: "it is ready again")

@@ -63,7 +63,7 @@ struct Settings {
   int64_t reads_percent = 45;
   int64_t queries_percent = 0;
   int64_t seconds = 30;
-  int64_t think_us = 1000;
+  int64_t think_us = 10000;
   int64_t timeout_ms = 10000;
   int64_t operations_min = 100;
   int64_t final_s = 60;
@@ -100,8 +100,8 @@ void Define(OptionSet& options, Settings& settings) {
               10000000, &settings.think_us);
   options.Add({.name = "timeout", .unit = "ms", .help = "Of each request."}, 1, 60000,
               &settings.timeout_ms);
-  options.Add({.name = "operations-min", .help = "Fewer that succeed are a failure."}, 0, 1 << 30,
-              &settings.operations_min);
+  options.Add({.name = "operations-min", .help = "The load goes on until so many have succeeded."},
+              0, 1 << 30, &settings.operations_min);
   options.Add({.name = "final", .unit = "s", .help = "How long the last operations may take."}, 1,
               3600, &settings.final_s);
   options.Add({.name = "seed", .help = "Of the operations."}, 0, 1 << 30, &settings.seed);
@@ -231,6 +231,7 @@ class HistoryClient {
   const std::string& unexplained() const { return unexplained_; }
   int64_t slowest_ns() const { return slowest_ns_; }
   uint64_t hits() const { return client_->cache_statistics().hits; }
+  int64_t done() const { return done_.load(); }  // from any thread
   uint64_t query_hits() const { return query_hits_; }
   const Derived& derived() const { return *derived_; }
 
@@ -284,6 +285,7 @@ class HistoryClient {
     event.returned = NowNs();
     const Outcome outcome = OutcomeOf(status);
     if (outcome == Outcome::kDone) {
+      ++done_;
       slowest_ns_ = std::max(slowest_ns_, event.returned - event.call);
       seen_.resize(static_cast<size_t>(settings_.keys));
       if (event.operation == RegisterOperation::kRead) {
@@ -357,6 +359,7 @@ class HistoryClient {
   int64_t slowest_ns_ = 0;
   bool is_querying_ = false;
   uint64_t query_hits_ = 0;
+  std::atomic<int64_t> done_{0};
 };
 
 using Clients = std::vector<std::unique_ptr<HistoryClient>>;
@@ -513,6 +516,17 @@ int CheckFiles(const std::vector<std::string>& paths) {
   return is_right ? 0 : 1;
 }
 
+// Gives a slow machine the time of the last operations to reach --operations-min.
+void AwaitEnough(const Settings& settings, const Clients& clients) {
+  const int64_t deadline_ns = NowNs() + settings.final_s * 1'000'000'000;
+  while (NowNs() < deadline_ns) {
+    int64_t done = 0;
+    for (const auto& client : clients) done += client->done();
+    if (done >= settings.operations_min) return;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+}
+
 int Run(const Settings& settings) {
   std::optional<HistoryFile> file;
   if (!settings.file.empty()) {
@@ -530,6 +544,7 @@ int Run(const Settings& settings) {
     threads.emplace_back([&client = *client, &stopped] { client.Run(stopped); });
   }
   const bool others = AwaitEnd(settings.seconds);
+  AwaitEnough(settings, *clients);
   stopped.store(true);
   for (std::thread& thread : threads) thread.join();
   // By the last one, which does not cache unless all do.

@@ -1,6 +1,6 @@
 """Every path of the DynamoDB API reports a throttled step at once, as DynamoDB does, and releases the other items."""
 
-import time
+import re
 import unittest
 import uuid
 
@@ -8,8 +8,7 @@ from endpoint import ApiError, await_true, index, strings
 from throttled_cluster import EXCEEDED, KEYS, ThrottledCluster, units
 
 REASON = "ProvisionedThroughputExceeded"
-# A step that is repeated instead of refused takes at least twice as long.
-PROMPT_SECONDS = 2
+REFUSALS_PER_CHECK_MAX = 5
 
 
 def put(table, key):
@@ -55,14 +54,17 @@ class Paths:
         cls.write_reasons = {cls.no_writes: REASON, cls.no_index_writes: REASON, cls.capped: "ThrottlingError"}
 
     def check_promptly(self, check):
-        """Calls `check` with each key and a new id. A slow machine delays some calls, but a wait recurs each time."""
-        def is_prompt(key):
-            start = time.monotonic()
-            check(key, str(uuid.uuid4()))
-            return time.monotonic() - start < PROMPT_SECONDS
+        """Calls `check` with each key and a new id. A step that is repeated instead of refused shows at the nodes."""
+        def refusals():
+            series = re.compile(r'^ringleader_requests_total{.*result="throttled".*} (\S+)$', re.M)
+            return sum(float(count) for name in self.cluster.node_addresses
+                       for count in series.findall(self.cluster.page(name, "/metrics")[1]))
 
+        before = refusals()
         for key in KEYS:
-            self.assertTrue(any(is_prompt(key) for _ in range(5)), f"{key} waits each time")
+            check(key, str(uuid.uuid4()))
+        print((refusals() - before) / len(KEYS))
+        self.assertLessEqual(refusals() - before, REFUSALS_PER_CHECK_MAX * len(KEYS))
 
     def refusal(self, error_type, operation, **request):
         with self.assertRaises(ApiError) as raised:
