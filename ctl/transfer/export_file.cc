@@ -123,7 +123,9 @@ absl::Status ExportFile::WriteCsv() {
       if (value != nullptr && value->type() == column.type) records::AppendExportCell(*value, text);
       text += &column == &columns_.back() ? "\r\n" : ",";
     }
-    if (text.size() >= kCsvChunkBytes) RETURN_IF_ERROR(Append(std::exchange(text, {})));
+    if (text.size() < kCsvChunkBytes) continue;
+    RETURN_IF_ERROR(Append(text));
+    text.clear();
   }
   return Append(text);
 }
