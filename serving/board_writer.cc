@@ -7,6 +7,7 @@
 #include <atomic>
 #include <bit>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
@@ -18,6 +19,16 @@ constexpr uint64_t kCacheBytesPerSlot = 128;
 
 static_assert(kSleepMinNs == kSleepMin.count() && kSleepUncountedNs == kSleepUncounted.count());
 static_assert(kHitsMax == client::ItemCache::kHitsMax);
+
+// Reads the clocks again if the thread was interrupted between them.
+int64_t WallOffsetNs() {
+  while (true) {
+    const int64_t before_ns = SystemClock().Now().boot.count();
+    const int64_t wall_ns = SystemClock().WallMicros() * 1000;
+    if (SystemClock().Now().boot.count() - before_ns < kWallJumpMinNs / 8)
+      return wall_ns - before_ns;
+  }
+}
 
 }  // namespace
 
@@ -41,6 +52,7 @@ absl::StatusOr<std::unique_ptr<Writer>> Writer::Create(uint64_t cache_bytes, uin
   board.slots = slots;
   const ClockOffsets offsets = OwnClockOffsets();
   std::memcpy(board.clock_offsets(), offsets.text, sizeof(offsets.text));
+  *board.wall_offset_ns() = WallOffsetNs();
   return std::unique_ptr<Writer>(new Writer(file, board));
 }
 
@@ -129,6 +141,17 @@ bool Writer::PublishDeadlines() {
     each = deadline == nullptr ? places_.erase(each) : std::next(each);
   }
   return !places_.empty();
+}
+
+// The limit is below that of the readers, so the agent notices every jump that stops their hits.
+std::optional<int64_t> Writer::ChangedWallOffsetNs() const {
+  const int64_t offset_ns = WallOffsetNs();
+  const int64_t jump_ns = offset_ns - std::atomic_ref(*board_.wall_offset_ns()).load();
+  return std::abs(jump_ns) > kWallJumpMinNs / 2 ? std::optional(offset_ns) : std::nullopt;
+}
+
+void Writer::PublishWallOffset(int64_t offset_ns) {
+  std::atomic_ref(*board_.wall_offset_ns()).store(offset_ns);
 }
 
 // grant_deadline.h explains the order of the two stores.

@@ -48,6 +48,11 @@ class Writer final : public client::ItemCache::Borrowers {
   // if no deadline is left.
   bool PublishDeadlines();
 
+  // Returns the present offset of the time of day, if it has jumped away from the published one.
+  std::optional<int64_t> ChangedWallOffsetNs() const;
+  // All tickets whose leases began under the previous offset must have ended.
+  void PublishWallOffset(int64_t offset_ns);
+
   struct Hits {
     uint64_t all = 0;
     std::map<uint64_t, uint64_t> by_table = {};  // by id, from the readers' samples

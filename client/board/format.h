@@ -32,6 +32,8 @@ static_assert(kDeadlines < UINT16_MAX);
 // These equal kSleepMin and kSleepUncounted of common/env/clock.h.
 inline constexpr int64_t kSleepMinNs = 50000000;
 inline constexpr int64_t kSleepUncountedNs = 1000000000;
+// A larger change of the time of day against CLOCK_BOOTTIME may be a pause of a virtual machine.
+inline constexpr int64_t kWallJumpMinNs = 50000000;
 
 struct Deadline {
   int64_t raw_ns;
@@ -42,7 +44,7 @@ struct Deadline {
 struct ClockOffsets {
   char text[128];
 };
-static_assert(sizeof(ClockOffsets) < sizeof(uint64_t) * (kReservedSlots - 1));
+static_assert(sizeof(ClockOffsets) < sizeof(uint64_t) * (kReservedSlots - 2));
 
 // A generation for each slot follows it, and then a hit count for each slot.
 struct Board {
@@ -52,6 +54,11 @@ struct Board {
   uint64_t entry_slots() const { return slots - kReservedSlots; }
   // The agent's ClockOffsets take the place of the first reserved slots' generations.
   void* clock_offsets() { return generations() + entry_slots(); }
+  // CLOCK_REALTIME less CLOCK_BOOTTIME follows them, as it was while the agent got its leases. It
+  // is 0 on the board of an agent before release 0.13.
+  int64_t* wall_offset_ns() {
+    return static_cast<int64_t*>(clock_offsets()) + sizeof(ClockOffsets) / sizeof(int64_t);
+  }
   uint64_t* counter(uint32_t number) {
     return reinterpret_cast<uint64_t*>(hits() + entry_slots() + size_t{number} * kCounterBytes);
   }

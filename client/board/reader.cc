@@ -30,6 +30,12 @@ bool Holds(Board& board, const Claim& claim, int64_t expires_boot_ns, int64_t& b
          boot_now < expires_boot_ns;
 }
 
+// The agent ends all tickets before it publishes another offset, so the offset is loaded first.
+bool HasWallClockJumped(int64_t wall_offset_ns, int64_t boot_now) {
+  const int64_t jump_ns = ReadNs(CLOCK_REALTIME) - boot_now - wall_offset_ns;
+  return wall_offset_ns != 0 && (jump_ns > kWallJumpMinNs || jump_ns < -kWallJumpMinNs);
+}
+
 // The count saturates, so that the cache line of a hot slot stays shared between processors.
 void CountHit(uint8_t* hits) {
   const uint8_t before = __atomic_load_n(hits, __ATOMIC_RELAXED);
@@ -99,6 +105,7 @@ extern "C" int ringleader_board_check(Board* board, const char* ticket, uint32_t
   TicketHead head;
   memcpy(&head, ticket, sizeof(head));
   if (head.board_id != board->id) return 0;
+  const int64_t wall_offset_ns = __atomic_load_n(board->wall_offset_ns(), __ATOMIC_ACQUIRE);
   uint64_t entries = 0;
   int64_t boot_now = 0;
   for (size_t offset = sizeof(head); offset < bytes; offset += sizeof(Claim)) {
@@ -107,6 +114,7 @@ extern "C" int ringleader_board_check(Board* board, const char* ticket, uint32_t
     CountHit(&board->hits()[claim.slot]);
     entries += claim.slot < board->entry_slots() ? 1 : 0;
   }
+  if (HasWallClockJumped(wall_offset_ns, boot_now)) return 0;
   CountEntries(*board, ticket, bytes, entries, /*seed=*/static_cast<uint64_t>(boot_now));
   return 1;
 }

@@ -25,6 +25,7 @@ constexpr Duration kScopeLifeMax = std::chrono::hours(24);
 Dispatcher::Dispatcher(ClusterSettings settings, uint64_t cache_bytes, board::Writer& board,
                        Executor& executor)
     : settings_(std::move(settings)),
+      board_(board),
       executor_(executor),
       callers_(settings_.identity == nullptr ? nullptr
                                              : std::make_unique<Callers>(settings_, executor)),
@@ -36,6 +37,22 @@ void Dispatcher::Prepare(std::function<void(absl::Status)> done) {
   if (cache != nullptr && (cache->service != nullptr || !cache->trouble.ok()))
     return done(cache->trouble);
   executor_.PostAfter(kConnectPollPeriod, [this, done] { Prepare(done); });
+}
+
+// After a pause that only the time of day shows, any lease may have ended, also one whose grant is
+// still on its way. The readers refuse all tickets until the board has the new offset.
+bool Dispatcher::TrustsClocks() {
+  if (is_dropping_leases_) return false;
+  const std::optional<int64_t> offset_ns = board_.ChangedWallOffsetNs();
+  if (!offset_ns.has_value()) return true;
+  is_dropping_leases_ = true;
+  caches_.ReleaseAll([this, offset = *offset_ns] {
+    executor_.Post([this, offset] {
+      board_.PublishWallOffset(offset);
+      is_dropping_leases_ = false;
+    });
+  });
+  return false;
 }
 
 void Dispatcher::FindCaller(const Credentials& credentials, const Callers::Found& found) {
@@ -62,6 +79,7 @@ void Dispatcher::Handle(const std::string& text, Respond respond) {
 
 void Dispatcher::Serve(const Caller& caller, ReadService::Request request, Respond respond,
                        std::optional<Duration> may_wait_until) {
+  if (!TrustsClocks()) return respond(Reply::Declined("starting"));
   const Instant now = SystemClock().Now();
   const Duration left = caller.expires_boot - now.boot - kExpiryMargin;
   if (left <= Duration(0)) return respond(Reply::Declined("credentials_refused"));

@@ -26,12 +26,16 @@ class Dispatcher {
   void ReleaseLeases(Task done) { caches_.ReleaseAll(std::move(done)); }
 
  private:
+  // Returns false while a jump of the time of day is being dealt with.
+  bool TrustsClocks();
   void FindCaller(const Credentials& credentials, const Callers::Found& found);
   void Serve(const Caller& caller, ReadService::Request request, Respond respond,
              std::optional<Duration> may_wait_until = std::nullopt);
 
   const ClusterSettings settings_;
+  board::Writer& board_;
   Executor& executor_;
+  bool is_dropping_leases_ = false;
   const std::unique_ptr<Callers> callers_;  // null in an open cluster
   ClassCaches caches_;
 };

@@ -56,7 +56,7 @@ bool DiffersForPolicies(absl::string_view operation, const dynamodb::Field& requ
 }  // namespace
 
 struct ReadService::Read {
-  Read(ReadService& service, const dynamodb::Operation& called)
+  Read(ReadService& service, const dynamodb::Operation* called)
       : operation(called),
         path(*service.connection_, service.board_),
         backend(path, SystemClock(), *service.bulk_, service.backend_state_) {
@@ -64,7 +64,7 @@ struct ReadService::Read {
       uncached[reason] = service.connection_->cached_reads()->uncached(reason);
   }
 
-  const dynamodb::Operation& operation;
+  const dynamodb::Operation* operation;  // null for a bucket
   TicketedPath path;
   dynamodb::Backend backend;
   std::string table_prefix;
@@ -72,6 +72,7 @@ struct ReadService::Read {
   bool needs_verdict = false;
   bool relies_on_class = false;
   bool is_repeated = false;
+  Duration expires_boot = Duration::max();                         // of its ticket
   std::array<uint64_t, client::kUncachedNames.size()> uncached{};  // the counts at its start
   Respond respond;
 };
@@ -103,6 +104,8 @@ void ReadService::Handle(const Request& request, Respond respond) {
   }
   if (request.operation == "Metrics")
     return respond({Reply::kAnswer, PrometheusText(connection_->metrics())});
+  if (BucketReads::Serves(request.operation) && prefix.empty())
+    return HandleBucketRead(request, std::move(respond));
   const dynamodb::Operation* const operation = FindRead(request.operation);
   if (operation == nullptr) return respond(Reply::Declined("error"));
   auto parsed = dynamodb::ParseRequest(operation->input, request.body);
@@ -111,7 +114,7 @@ void ReadService::Handle(const Request& request, Respond respond) {
        !dynamodb::IsolateRequest(std::string(prefix), request.operation, *parsed).ok()))
     return respond(Reply::Declined("error"));
   const bool differs = is_secured_ && DiffersForPolicies(request.operation, *parsed);
-  const auto read = std::make_shared<Read>(*this, *operation);
+  const auto read = std::make_shared<Read>(*this, operation);
   read->table_prefix = std::string(prefix);
   read->tables = TablesOf(*parsed);
   read->needs_verdict = differs && !request.are_reads_alike;
@@ -122,6 +125,23 @@ void ReadService::Handle(const Request& request, Respond respond) {
   read->respond = std::move(respond);
   executor_.Post(
       [this, read, input = *std::move(parsed)]() mutable { Start(read, std::move(input)); });
+}
+
+void ReadService::HandleBucketRead(const Request& request, Respond respond) {
+  const auto read = std::make_shared<Read>(*this, nullptr);
+  read->relies_on_class = request.is_class_shared;
+  read->is_repeated = IsRepeated(request);
+  read->respond = std::move(respond);
+  executor_.Post([this, read, request] {
+    const auto finish = [this, read](BucketReads::Answer answer) {
+      read->expires_boot = answer.expires_boot;
+      if (answer.declined.empty() || read->path.failure().error() != data::v1::ERROR_NONE)
+        return read->respond(Finish(*read, std::move(answer.body)));
+      if (!read->path.claims().empty()) PublishSoon();
+      read->respond(Reply::Declined(answer.declined));
+    };
+    buckets_.Read(*connection_, read->path, request.operation, request.body, finish);
+  });
 }
 
 bool ReadService::IsRepeated(const Request& request) {
@@ -150,7 +170,7 @@ void ReadService::Start(const std::shared_ptr<Read>& read, dynamodb::Field reque
   };
   const auto call = std::make_shared<dynamodb::Call>(dynamodb::Call{
       .backend = read->backend, .request = std::move(request), .reply = std::move(finish)});
-  if (read->operation.run(call).ok()) return;
+  if (read->operation->run(call).ok()) return;
   NoteRights(*read, /*has_succeeded=*/false);
   read->respond(Reply::Declined("error"));
 }
@@ -199,7 +219,7 @@ Reply ReadService::WithTicket(const Read& read, std::string body) {
     if (confirmed.has_value()) claims.push_back(*confirmed);
     const Duration verdict_ends =
         read.needs_verdict ? SystemClock().Now().boot + kVerdictLife : Duration::max();
-    reply.ticket = board_.TicketOf(claims, verdict_ends);
+    reply.ticket = board_.TicketOf(claims, std::min(verdict_ends, read.expires_boot));
   }
   return reply;
 }

@@ -1,5 +1,6 @@
-// ReadService answers GetItem, BatchGetItem and Query with the gateway's handlers, and issues their
-// tickets. It returns no API error: it declines the request, and the endpoint reports the error.
+// ReadService answers GetItem, BatchGetItem and Query with the gateway's handlers, and the reads of
+// buckets with BucketReads. It issues their tickets. It returns no API error: it declines the
+// request, and the endpoint reports the error.
 //
 // Threads: one thread at a time may call Handle. The other state belongs to the connection's
 // executor.
@@ -15,6 +16,7 @@
 #include "client/connection.h"
 #include "gateway/dynamodb/backend.h"
 #include "serving/board_writer.h"
+#include "standalone/agent/bucket_reads.h"
 #include "standalone/agent/reply.h"
 
 namespace ringleader::agent {
@@ -43,6 +45,7 @@ class ReadService {
   struct Read;
 
   bool IsRepeated(const Request& request);
+  void HandleBucketRead(const Request& request, Respond respond);
   void Start(const std::shared_ptr<Read>& read, dynamodb::Field request);
   void NoteRights(const Read& read, bool has_succeeded);
   Reply Finish(const Read& read, absl::StatusOr<std::string> body);
@@ -61,6 +64,7 @@ class ReadService {
   std::map<std::string, Duration> denied_until_;
   // Such reads of other tables than these begin with a probe, and only one does so at a time.
   std::set<std::string> allowed_tables_;
+  BucketReads buckets_;
   bool is_probing_ = false;
   bool is_publishing_ = false;
   Executor& executor_;

@@ -49,12 +49,14 @@ void TicketedPath::AddClaim(const std::string& key, data::v1::Response& response
   CHECK(executor().IsCurrent());
   const auto loan = connection_.memory()->Lend(key);
   const auto claim = loan.has_value() ? board_.ClaimOf(*loan) : std::nullopt;
-  if (!claim.has_value()) return;
+  const auto held = connection_.memory()->Peek(key);
+  if (!claim.has_value() || !held.has_value()) return;
   claims_.push_back(*claim);
   if (response.has_page()) {
     response.clear_page();
     client::RestorePage(key, loan->page, *response.mutable_page());
   } else {
+    response.set_item_version(held->version);
     response.set_found(loan->item.has_value());
     response.set_item(response.found() ? model::EncodeItem(*loan->item) : "");
   }

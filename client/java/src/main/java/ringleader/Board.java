@@ -31,6 +31,8 @@ final class Board {
   private static final int SAMPLES = 28;
   private static final long SLEEP_MIN_NS = 50_000_000;
   private static final long SLEEP_UNCOUNTED_NS = 1_000_000_000;
+  private static final long WALL_JUMP_MIN_NS = 50_000_000;
+  private static final int CLOCK_OFFSETS_BYTES = 128;
 
   private static final int PROT_READ = 1;
   private static final int PROT_READ_WRITE = 3;
@@ -106,6 +108,8 @@ final class Board {
     if (size <= 16 || size % 16 != 0 || ticket.getLong(0) != id) {
       return INVALID;
     }
+    // The agent ends all tickets before it publishes another offset, so the offset is loaded first.
+    long wallOffset = load(GENERATIONS_OFFSET + 8 * (slots - COUNTERS * COUNTER_BYTES) + CLOCK_OFFSETS_BYTES);
     long rawEnd = Long.MAX_VALUE;
     long bootEnd = Long.MAX_VALUE;
     long lead = Long.MIN_VALUE;
@@ -128,6 +132,9 @@ final class Board {
     long now = Libc.clockNs(Libc.CLOCK_BOOTTIME);
     boolean hasSlept = lead - (rawNow - now) > SLEEP_MIN_NS;
     if (rawNow >= rawEnd || now >= bootEnd - (hasSlept ? SLEEP_UNCOUNTED_NS : 0) || now >= ticket.getLong(8)) {
+      return INVALID;
+    }
+    if (wallOffset != 0 && Math.abs(System.currentTimeMillis() * 1_000_000 - now - wallOffset) > WALL_JUMP_MIN_NS) {
       return INVALID;
     }
     countHits(ticket, size);
