@@ -306,7 +306,10 @@ void LockClaim::Taken(const absl::Status& status, const std::optional<Instant>& 
       state_ = State::kEnded;
       StopWaiting();
       runtime_->RemoveCloser(id_);
-      return std::exchange(remote_, std::nullopt)->done(LockOffer{id_, token_});
+      // An offer that was never accepted has had no renewal.
+      const LockRecord& old = seen_->record;
+      const bool is_takeover = old.holder.value_or(id_) != id_ && old.renewed_ms != old.since_ms;
+      return std::exchange(remote_, std::nullopt)->done(LockOffer{id_, token_, is_takeover});
     }
     state_ = State::kHolding;
     StopWaiting();

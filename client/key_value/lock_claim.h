@@ -35,6 +35,7 @@ namespace ringleader::key_value {
 struct LockOffer {
   uint64_t holder = 0;
   uint64_t token = 0;
+  bool is_takeover = false;  // the previous holder had not released the lock
 };
 
 // The client for which a gateway waits. Its callbacks run on the executor.

@@ -203,6 +203,12 @@ void KeyValueService::Collect(MetricSink& sink) const {
   totals_->metrics.Collect(sink);
   sink.Gauge("ringleader_kv_streams", "Open watches and waits for locks of the key-value service.",
              static_cast<double>(totals_->streams));
+  sink.Counter("ringleader_kv_locks_lost_total",
+               "Releases through the key-value service of locks that were broken or taken over.",
+               static_cast<double>(totals_->locks_lost));
+  sink.Counter("ringleader_kv_locks_taken_over_total",
+               "Locks that the key-value service took from a holder that had stopped renewing.",
+               static_cast<double>(totals_->locks_taken_over));
 }
 
 }  // namespace ringleader::gateway

@@ -20,15 +20,20 @@ std::chrono::milliseconds TermOfLock(int64_t term_ms) {
   return term_ms == 0 ? LockOptions().term : std::chrono::milliseconds(term_ms);
 }
 
-Callback<WriteResult> FinishHoldersWrite(const CallPointer& call, const LockHolding& holding) {
-  return [call, table = holding.table.name(), name = holding.name](const auto& written) {
-    absl::Status status = written.status();
-    // The holder must learn that it has lost the lock, also if the table is gone.
-    if (KindOf(status) == ErrorKind::kConditionFailed ||
-        KindOf(status) == ErrorKind::kTableNotFound)
-      status = MakeError(ErrorKind::kConditionFailed, "it was released, broken or taken over");
-    call->Finish(key_value::InLock(table, name, status));
-  };
+// A client unlocks once, also after a loss, whereas a refused renewal may be that of an offer.
+Callback<WriteResult> FinishHoldersWrite(const CallPointer& call, const LockHolding& holding,
+                                         bool counts_loss) {
+  return
+      [call, counts_loss, table = holding.table.name(), name = holding.name](const auto& written) {
+        absl::Status status = written.status();
+        // The holder must learn that it has lost the lock, also if the table is gone.
+        if (KindOf(status) == ErrorKind::kConditionFailed ||
+            KindOf(status) == ErrorKind::kTableNotFound)
+          status = MakeError(ErrorKind::kConditionFailed, "it was released, broken or taken over");
+        if (counts_loss && KindOf(status) == ErrorKind::kConditionFailed)
+          ++call->totals().locks_lost;
+        call->Finish(key_value::InLock(table, name, status));
+      };
 }
 
 // Returns a callback that tells the client of its place at once, and of the reason each second.
@@ -67,6 +72,7 @@ void CheckAcceptance(const CallPointer& call, const LockHolding& offer) {
 void SendOffer(const CallPointer& call, LockHolding holding,
                const absl::StatusOr<key_value::LockOffer>& offer) {
   if (!offer.ok()) return call->Finish(offer.status());
+  if (offer->is_takeover) ++call->totals().locks_taken_over;
   kv::v1::LockResponse response;
   response.set_token(offer->token);
   response.mutable_offer()->set_holder(holding.holder = offer->holder);
@@ -140,7 +146,8 @@ void Serve(const CallPointer& call, kv::v1::RenewRequest request) {
     return call->Finish(valid);
   const absl::StatusOr<LockHolding> holding = HoldingOf(*call, request.holding());
   if (!holding.ok()) return call->Finish(holding.status());
-  holding->Renew(term, call->runtime().clock()).OnReady(FinishHoldersWrite(call, *holding));
+  holding->Renew(term, call->runtime().clock())
+      .OnReady(FinishHoldersWrite(call, *holding, /*counts_loss=*/false));
 }
 
 void Serve(const CallPointer& call, kv::v1::UnlockRequest request) {
@@ -149,7 +156,7 @@ void Serve(const CallPointer& call, kv::v1::UnlockRequest request) {
   call->NameCall(request);
   holding->Free(call->runtime(),
                 request.remove() ? LockHolding::Removal::kIfPossible : LockHolding::Removal::kNone,
-                {}, FinishHoldersWrite(call, *holding));
+                {}, FinishHoldersWrite(call, *holding, /*counts_loss=*/true));
 }
 
 }  // namespace ringleader::gateway

@@ -26,6 +26,8 @@ struct KeyValueTotals {
   std::atomic<uint64_t> held_bytes = 0;  // of the unary calls that have not ended
   std::atomic<uint64_t> streams = 0;
   std::atomic<uint64_t> unread_bytes = 0;  // of the streams
+  std::atomic<uint64_t> locks_lost = 0;
+  std::atomic<uint64_t> locks_taken_over = 0;
   std::atomic<bool> is_refusing = false;
 };
 
@@ -82,6 +84,7 @@ class ServedCall : public std::enable_shared_from_this<ServedCall> {
   void NoteSendIdle();
   void NoteEnd();
 
+  KeyValueTotals& totals() const { return *start_.totals; }
   KeyValueShard& shard() const { return shard_; }
   Client& client() const { return *client_; }
   key_value::Runtime& runtime() const { return shard_.runtime(); }
