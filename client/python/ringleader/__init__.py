@@ -37,7 +37,7 @@ _ERROR_LINES_MAX = 100
 
 if not TYPE_CHECKING:
     def __getattr__(name: str) -> Any:
-        """Imports `ringleader.aio` at its first use, because it needs gRPC."""
+        """Imports `ringleader.aio` at its first use, because it needs Protobuf."""
         if name == "aio":
             return importlib.import_module(".aio", __name__)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
@@ -45,7 +45,8 @@ if not TYPE_CHECKING:
 
 def connect(addresses: str | Sequence[str] | None = None, *, timeout: Duration = 10,
             certificates: str | os.PathLike[str] | None = None, credentials: CredentialsSource | None = None,
-            name: str | None = None) -> "Client":
+            name: str | None = None, cache: bool = False, cache_bytes: int = 64 << 20,
+            agent: str | None = None) -> "Client":
     """Returns a client for buckets, watches and locks. It connects at its first call, and needs `ringleader[kv]`.
 
     `addresses` are the gRPC addresses of coordinators or gateways; the default is RING_COORDINATORS, and then
@@ -53,10 +54,13 @@ def connect(addresses: str | Sequence[str] | None = None, *, timeout: Duration =
 
     A secured cluster needs the folder `certificates`, whose default is RING_CERTIFICATES. `credentials` default to
     those of AWS_ACCESS_KEY_ID, and then to those of the AWS profile.
+
+    With `cache`, repeated reads come from memory, and are never stale. `cache_bytes` and `agent` are the options
+    `bytes_max` and `agent` of `ringleader.cache`.
     """
     from .kv.client import Client
     from .kv.connection import Connection
-    return Client(Connection(addresses, timeout, certificates, credentials, name))
+    return Client(Connection(addresses, timeout, certificates, credentials, name), cache, cache_bytes, agent)
 
 
 class Ringleader:

@@ -4,24 +4,25 @@
         config = await kv.bucket("config")
         await config.put("theme", "dark")
 
-Threads renew the locks and kept keys, so a busy event loop does not lose them. Callbacks run on the event loop. A
-write whose task is cancelled may still be applied.
+A thread renews the locks and kept keys, so a busy event loop does not lose them. Callbacks run on the event loop, and
+may be coroutines. A write whose task is cancelled may still be applied.
 """
 
 import asyncio
 import contextlib
 import functools
+import inspect
 import os
-from collections.abc import AsyncIterator, Callable, Generator, Sequence
-from concurrent.futures import Future
+from collections.abc import AsyncIterator, Callable, Generator, Iterable, Sequence
 from typing import Any, Generic, TypeVar
 
 from .kv import operations
-from .kv.connection import Connection, call_on
+from .kv.connection import Connection
 from .kv.credentials import CredentialsSource
 from .kv.errors import LostError
 from .kv.holding import ClaimBase, KeyClaim, LockBase, LockClaim, OnLost
-from .kv.retries import awaitable, run_async
+from .kv.native import call_on
+from .kv.retries import GRACE_S, awaitable, run_async
 from .kv.tasks import stop_tasks
 from .kv.values import Data, Duration, Holder, PrefixState, Value, wait_seconds
 from .kv.watching import OnStatus, PrefixFollower, WatchBase, follow_key, follow_lock
@@ -30,40 +31,27 @@ __all__ = ["Bucket", "Client", "KeptKey", "Lock", "Transaction", "Watch", "conne
 
 T = TypeVar("T")
 Held = TypeVar("Held", bound="_Held")
+_callbacks: "set[asyncio.Future[Any]]" = set()  # The loop holds only weak references.
+
+
+def _run_callback(callback: Callable[[T], object], argument: T) -> None:
+    if inspect.isawaitable(result := callback(argument)):
+        _callbacks.add(task := asyncio.ensure_future(result))
+        task.add_done_callback(_callbacks.discard)
 
 
 def _on_loop(callback: Callable[[T], object] | None) -> Callable[[T], object] | None:
-    return functools.partial(call_on, asyncio.get_running_loop(), callback) if callback else None
-
-
-async def _await_end(ended: "Future[None]", timeout_s: float | None = None) -> None:
-    """Waits for a future of another thread, whatever its outcome."""
-    done = asyncio.Event()
-    ended.add_done_callback(functools.partial(call_on, asyncio.get_running_loop(), lambda _: done.set()))
-    with contextlib.suppress(asyncio.TimeoutError):
-        await asyncio.wait_for(done.wait(), timeout_s)
+    return functools.partial(call_on, asyncio.get_running_loop(), _run_callback, callback) if callback else None
 
 
 class Watch(WatchBase[T]):
     async def next(self, timeout: Duration | None = None) -> T:
         """Returns the next state. Raises TimeoutError after `timeout`, and StopAsyncIteration if it is closed."""
-        follower, ready, loop = self._own_follower(), asyncio.Event(), asyncio.get_running_loop()
-        wake = functools.partial(call_on, loop, ready.set)
-        timeout_s = wait_seconds(timeout)
-        deadline = None if timeout_s is None else loop.time() + timeout_s
-        try:
-            while True:
-                with follower.condition:
-                    if follower.is_ready():
-                        return self._take(StopAsyncIteration)
-                    follower.wakers.add(wake)
-                ready.clear()
-                await asyncio.wait_for(ready.wait(), None if deadline is None else deadline - loop.time())
-        except asyncio.TimeoutError:
-            raise TimeoutError("the watch has no new state") from None
-        finally:
-            with follower.condition:
-                follower.wakers.discard(wake)
+        states: list[T] = []
+        is_ready = functools.partial(self._poll, states, StopAsyncIteration)
+        if not await self._follower.bell.wait_async(is_ready, wait_seconds(timeout)):
+            raise TimeoutError("the watch has no new state")
+        return states[0]
 
     async def __anext__(self) -> T:
         return await self.next()
@@ -81,14 +69,13 @@ class Watch(WatchBase[T]):
 class _Held(ClaimBase):
     async def release(self) -> None:
         """Gives it up, or raises LostError if it was lost before. In an outage, it ends with its term instead."""
-        ended = self._task.stop()
-        await _await_end(ended)
-        ended.result()
+        self._task.stop()
+        await self._task.bell.wait_async(self._task.has_ended, self._task.connection.timeout_s + GRACE_S)
+        self._task.check_released()
 
     async def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until `is_held` is False, and returns whether that happened within `timeout`."""
-        if not self._task.is_inherited():
-            await _await_end(self._task.ended, wait_seconds(timeout))
+        await self._task.bell.wait_async(self._task.has_ended, wait_seconds(timeout))
         return not self.is_held()
 
     async def __aenter__(self: Held) -> Held:
@@ -118,10 +105,10 @@ class Acquisition(Generic[Held]):
 
     async def __aenter__(self) -> Held:
         task = self._held._task
-        task.start()
         try:
-            await _await_end(task.granted)
-            task.granted.result()
+            task.start()
+            await task.bell.wait_async(task.is_decided, task.grant_wait_s)
+            task.check_granted()
         except BaseException:
             task.stop()
             raise
@@ -136,15 +123,36 @@ class Transaction(operations.TransactionBase):
 
 
 class Bucket(operations.BucketBase):
-    get = awaitable(operations.get)
     put = awaitable(operations.put)
     delete = awaitable(operations.delete)
     increment = awaitable(operations.increment)
     touch = awaitable(operations.touch)
-    batch_get = awaitable(operations.batch_get)
     batch_write = awaitable(operations.batch_write)
-    entries = awaitable(operations.entries)
     delete_prefix = awaitable(operations.delete_prefix)
+
+    async def get(self, key: str) -> Value | None:
+        """Returns the value and its version, or None if the key is missing."""
+        if cache := self._cache:
+            if cache.owes_turn:
+                await self._give_turn()
+            if kept := cache.find("Get", self.name, key):
+                return kept.copy()
+        return await run_async(operations.fetch(self, key))
+
+    async def batch_get(self, keys: Iterable[str]) -> list[Value | None]:
+        """Returns the values of up to 100 keys, in their order."""
+        await self._give_turn()
+        return await run_async(operations.batch_get(self, keys))
+
+    async def entries(self, prefix: str = "") -> dict[str, bytes]:
+        """Returns the keys of a prefix with their values."""
+        await self._give_turn()
+        return await run_async(operations.entries(self, prefix))
+
+    async def _give_turn(self) -> None:
+        if self._cache and self._cache.owes_turn:
+            self._cache.owes_turn = False
+            await asyncio.sleep(0)
 
     def transaction(self) -> Transaction:
         return Transaction(self)
@@ -167,13 +175,10 @@ class Bucket(operations.BucketBase):
         return Acquisition(KeptKey(KeyClaim(self._connection, self.name, key, value, term, _on_loop(on_lost))))
 
 
-class Client:
-    def __init__(self, connection: Connection) -> None:
-        self._connection = connection
-
+class Client(operations.ClientBase):
     async def bucket(self, name: str, ordered: bool = False, *, must_exist: bool = False) -> Bucket:
         is_ordered = await run_async(operations.open_bucket(self._connection, name, ordered, must_exist))
-        return Bucket(self._connection, name, is_ordered)
+        return Bucket(self._connection, self._cache, name, is_ordered)
 
     def lock(self, name: str, *, value: Data = b"", term: Duration = 30, wait: Duration | None = None, table: str = "",
              remove_on_release: bool = False, on_lost: OnLost | None = None) -> Acquisition[Lock]:
@@ -184,9 +189,9 @@ class Client:
         return Watch(follow_lock(self._connection, name, table, _on_loop(on_status)))
 
     async def close(self) -> None:
-        for ended in stop_tasks(self._connection):
-            await _await_end(ended)
         self._connection.close()
+        bell, have_finished = stop_tasks(self._connection)
+        await bell.wait_async(have_finished, self._connection.timeout_s + GRACE_S)
 
     async def __aenter__(self) -> "Client":
         return self
@@ -197,6 +202,7 @@ class Client:
 
 def connect(addresses: str | Sequence[str] | None = None, *, timeout: Duration = 10,
             certificates: str | os.PathLike[str] | None = None, credentials: CredentialsSource | None = None,
-            name: str | None = None) -> Client:
+            name: str | None = None, cache: bool = False, cache_bytes: int = 64 << 20,
+            agent: str | None = None) -> Client:
     """Returns a client at once, with the options of `ringleader.connect`. It connects at its first call."""
-    return Client(Connection(addresses, timeout, certificates, credentials, name))
+    return Client(Connection(addresses, timeout, certificates, credentials, name), cache, cache_bytes, agent)

@@ -11,6 +11,7 @@ import time
 from pathlib import Path
 
 from ..program import program_path
+from .fork_gate import fork_gate
 from .settings import Settings
 
 _START_PERIOD_S = 1
@@ -40,8 +41,9 @@ def _run(words: list[str], environment: dict[str, str], errors: io.FileIO) -> No
     with errors:
         try:
             # In its own session, the agent keeps answering writers while the application's group is stopped.
-            process = subprocess.Popen(words, env=environment, cwd="/", start_new_session=True,
-                                       stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=errors)
+            # Popen would wait for the end of a forked child that has inherited its pipe.
+            process = fork_gate.run(subprocess.Popen, words, env=environment, cwd="/", start_new_session=True,
+                                    stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=errors)
         except OSError as error:
             errors.write(str(error).encode())
             return

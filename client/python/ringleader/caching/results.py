@@ -13,7 +13,7 @@ from .connection import Reply
 from .values import UnknownType, copier_of
 
 _ENTRY_BYTES = 700
-_Key = tuple[int, str, bytes]  # the scope, the shape of the client's results, and the request
+_Key = tuple[int, str, object]  # the scope, the shape of the client's results, and the request
 
 
 @dataclass(slots=True)
@@ -52,7 +52,12 @@ class Results:
             copy, size = copier_of(value)
         except UnknownType:
             return "unknown_type"
-        size += _ENTRY_BYTES + len(key) + len(reply.ticket) + len(body)
+        return self.keep_copier(shape, key, copy, size + len(key), reply, body)
+
+    def keep_copier(self, shape: str, key: object, copy: Callable[[], Any], size: int, reply: Reply,
+                    body: bytes = b"") -> str | None:
+        """Does the same with a function that copies the value, which takes `size` bytes with its key."""
+        size += _ENTRY_BYTES + len(reply.ticket) + len(body)
         if size > self._bytes_max // 4:
             return "too_large"
         assert reply.board

@@ -7,7 +7,7 @@ import weakref
 from collections.abc import Callable
 
 from .launcher import Launcher
-from .link import link_to
+from .link import Link, link_to
 from .results import Result, Results
 from .routes import Binding, Keys, Route, Routes
 from .settings import Settings
@@ -22,6 +22,7 @@ class Store:
     def __init__(self, settings: Settings) -> None:
         self.results, self.routes, self.warnings = Results(settings.bytes_max // 2), Routes(), Warnings()
         self.latest: Binding | None = None  # the newest that has an agent
+        self.bucket_link: Link | None = None  # keeps the agent of the buckets alive
         self.was_acquired = True
         self._settings = settings
         self._clusters: set[str] = set()

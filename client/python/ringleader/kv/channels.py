@@ -1,149 +1,226 @@
-"""The gRPC channels of a process, which are all closed before it forks.
+"""A gRPC connection to one server, which is HTTP/2 (RFC 9113) with one request message in each stream.
 
-A child cannot use gRPC if it has inherited an open channel. The calls that a fork interrupts in the parent are
-retried on new channels.
-
-`guard` protects the channels of all clients. It is held during a fork, and never during a call.
+The package does not use grpcio, whose threads and mutexes survive neither a fork nor KeyboardInterrupt. Only the
+loop uses a channel.
 """
 
-import contextlib
-import os
-import threading
-import time
-from pathlib import Path
-from typing import Any
+import struct
+from typing import Any, Protocol
+from urllib.parse import unquote
 
-from ..caching import forks
-from .errors import ValidationError
-from .wire import grpc, messages
+from . import headers
+from .loop import Loop
+from .native import now
+from .sockets import Socket
 
-_OPTIONS = [
-    ("grpc.max_receive_message_length", -1),
-    ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.max_reconnect_backoff_ms", 800),  # gRPC adds up to a fifth
-    ("grpc.dns_min_time_between_resolutions_ms", 1000),
-    ("grpc.enable_retries", 0),
-    # http_proxy names the way out of a network, and not the way to a cluster inside it.
-    ("grpc.enable_http_proxy", 0),
-    # Otherwise a new channel would share the connection of the one that it replaces.
-    ("grpc.use_local_subchannel_pool", 1),
-]
-_FORK_WAITS_S = 1
-_GRPC_THREADS = ("grpc_", "event_engine", "lifeguard", "timer_manager", "default-executo", "resolver-execut")
-_SERVICE = messages.DESCRIPTOR.services_by_name["KeyValue"]
-
-
-def read_certificates(folder: str) -> tuple[bytes, bytes]:
-    """Returns the authority's certificate, and the client's key with its certificate."""
-    try:
-        return Path(folder, "ca.pem").read_bytes(), Path(folder, "identity.pem").read_bytes()
-    except OSError as error:
-        raise ValidationError(f"certificates must be the folder `client` of `ringctl security init`: {error}") from None
+_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+_DATA, _HEADERS, _, _RESET, _SETTINGS, _, _PING, _GOAWAY, _WINDOW_UPDATE, _CONTINUATION = range(10)
+_END_STREAM = _ACK = 1
+_END_HEADERS, _PADDED, _PRIORITY = 4, 8, 32
+_ENABLE_PUSH, _STREAMS_MAX, _INITIAL_WINDOW = 2, 3, 4
+_CANCEL = struct.pack(">I", 8)
+_FRAME_BYTES_MAX = 1 << 14
+_DEFAULT_WINDOW = 65535
+_STREAM_WINDOW, _CONNECTION_WINDOW = 4 << 20, 16 << 20
+_LAST_STREAM = 1 << 30
+_HEAD = struct.Struct(">IBI")  # the length with the type, the flags, and the stream
+_CODES = ("OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NOT_FOUND ALREADY_EXISTS PERMISSION_DENIED "
+          "RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE UNIMPLEMENTED INTERNAL UNAVAILABLE DATA_LOSS "
+          "UNAUTHENTICATED").split()
+_CODES_OF_HTTP = {b"400": "INTERNAL", b"401": "UNAUTHENTICATED", b"403": "PERMISSION_DENIED", b"404": "UNIMPLEMENTED"}
 
 
-def _has_grpc_threads() -> bool:
-    """Returns False on a system without Linux's /proc."""
-    for name in Path("/proc/self/task").glob("*"):
-        with contextlib.suppress(OSError):
-            if (name / "comm").read_text(errors="replace").startswith(_GRPC_THREADS):
-                return True
-    return False
+class Caller(Protocol):
+    def dispatch(self) -> None:
+        """Runs when the channel for which it has waited is ready."""
+
+    def on_message(self, message: bytes) -> None: ...
+
+    def on_status(self, code: str, details: str) -> None:
+        """Runs once, unless the caller cancels first."""
+
+
+class Stream:
+    def __init__(self, caller: Caller, number: int, unsent: bytes, window: int) -> None:
+        self.caller, self.number, self.unsent, self.window = caller, number, memoryview(unsent), window
+        self.received = bytearray()
+        self.unacknowledged = 0
+        self.heard_at = 0.0  # 0 before the response's headers
+
+
+def _frame(kind: int, flags: int, stream: int, payload: bytes | memoryview = b"") -> bytes:
+    return _HEAD.pack(len(payload) << 8 | kind, flags, stream) + payload
 
 
 class Channel:
-    """A channel with its calls. A retired channel gets no new calls, and is closed after its last one."""
+    """A retired channel gets no new calls, and is closed after its last one."""
 
-    def __init__(self, address: str, server_name: str, certificates: tuple[bytes, bytes] | None) -> None:
-        if certificates:
-            authority, identity = certificates
-            self._channel = grpc.secure_channel(address, grpc.ssl_channel_credentials(authority, identity, identity),
-                                                [*_OPTIONS, ("grpc.ssl_target_name_override", server_name)])
-        else:
-            self._channel = grpc.insecure_channel(address, _OPTIONS)
-        self._stubs: dict[str, Any] = {}
-        self.opened_at = time.monotonic()
-        # Each attempt with gRPC's handle, which a blocking call lacks. Attempts change it without the guard.
-        self.calls: dict[object, Any] = {}
-        self.has_answered = self.is_retired = self.is_closed = False
-        process.channels.add(self)
-        process.has_started_grpc = True
+    def __init__(self, loop: Loop, address: str, turn: int, context: Any) -> None:
+        self.address, self.opened_at, self.heard_at = address, now(), 0.0
+        self.is_ready = self.is_retired = False
+        self.waiting: dict[Caller, None] = {}  # until it is ready
+        self._streams: dict[int, Stream] = {}
+        self._sending: dict[int, Stream] = {}
+        self._next_stream, self._streams_max = 1, _LAST_STREAM
+        self._window = self._initial_window = _DEFAULT_WINDOW
+        self._unacknowledged = 0
+        self._input, self._decoder = b"", headers.Decoder()
+        self._block, self._block_flags = b"", 0
+        self._prefixes: dict[str, bytes] = {}
+        self._scheme = "https" if context else "http"
+        self._socket = Socket(loop, self, context)
+        settings = struct.pack(">HIHI", _ENABLE_PUSH, 0, _INITIAL_WINDOW, _STREAM_WINDOW)
+        self._socket.send(_PREFACE + _frame(_SETTINGS, 0, 0, settings)
+                          + _frame(_WINDOW_UPDATE, 0, 0, struct.pack(">I", _CONNECTION_WINDOW)))
+        self._socket.open(address, turn)
 
-    def stub(self, method: str) -> Any:
-        """Returns the callable of a method, which takes a serialized request."""
-        if method not in self._stubs:
-            response = getattr(messages, _SERVICE.methods_by_name[method].output_type.name)
-            is_stream = method == "Lock" or method.startswith("Watch")
-            create = self._channel.unary_stream if is_stream else self._channel.unary_unary
-            self._stubs[method] = create(f"/{_SERVICE.full_name}/{method}", response_deserializer=response.FromString)
-        return self._stubs[method]
+    def has_room(self) -> bool:
+        return not self.is_retired and len(self._streams) < self._streams_max
+
+    def start(self, caller: Caller, path: str, metadata: bytes, request: bytes) -> Stream:
+        if path not in self._prefixes:
+            self._prefixes[path] = headers.encode([
+                (":method", "POST"), (":scheme", self._scheme), (":path", path), (":authority", self.address),
+                ("content-type", "application/grpc"), ("te", "trailers")])
+        stream = Stream(caller, self._next_stream, struct.pack(">BI", 0, len(request)) + request, self._initial_window)
+        self._streams[stream.number] = self._sending[stream.number] = stream
+        self._next_stream += 2
+        self.is_retired |= self._next_stream > _LAST_STREAM
+        block, frames = self._prefixes[path] + metadata, []
+        for start in range(0, len(block), _FRAME_BYTES_MAX):
+            end = start + _FRAME_BYTES_MAX
+            frames.append(_frame(_CONTINUATION if start else _HEADERS, _END_HEADERS * (end >= len(block)),
+                                 stream.number, block[start:end]))
+        self._send_data(frames)
+        return stream
+
+    def _send_data(self, frames: list[bytes]) -> None:
+        for stream in list(self._sending.values()):
+            while (size := min(len(stream.unsent), stream.window, self._window, _FRAME_BYTES_MAX)) > 0:
+                part, stream.unsent = stream.unsent[:size], stream.unsent[size:]
+                stream.window -= size
+                self._window -= size
+                frames.append(_frame(_DATA, 0 if stream.unsent else _END_STREAM, stream.number, part))
+            if not stream.unsent:
+                stream.unsent = memoryview(b"")
+                del self._sending[stream.number]
+        if frames:
+            self._socket.send(b"".join(frames))
+
+    def cancel(self, caller: Caller, stream: Stream | None) -> None:
+        self.waiting.pop(caller, None)
+        if stream and self._streams.pop(stream.number, None):
+            self._sending.pop(stream.number, None)
+            self._socket.send(_frame(_RESET, 0, stream.number, _CANCEL))
+        self._close_if_over()
 
     def retire(self) -> None:
-        if not self.is_retired:
-            self.is_retired = True
-            process.retired.add(self)
+        self.is_retired = True
+        self._close_if_over()
 
-    def drain(self, deadline: float) -> None:
-        """Waits for the blocking calls, and cancels the others. gRPC may crash if it is closed while a call starts."""
-        self.is_closed = True
-        while None in list(self.calls.values()) and time.monotonic() < deadline:
-            time.sleep(0.001)
-        for handle in [handle for handle in list(self.calls.values()) if handle]:
-            handle.cancel()
-        # The thread that polls for those calls ends after their last event. gRPC has no public way to see that.
-        polling = getattr(self._channel, "_call_state", None)
-        while getattr(polling, "managed_calls", 0) and time.monotonic() < deadline:
-            time.sleep(0.001)
+    def _close_if_over(self) -> None:
+        if self.is_retired and not self._streams and not self.waiting:
+            self._socket.close()
 
-    def close(self) -> None:
-        """Cancels the calls, and drops all objects that keep gRPC running."""
-        self.is_retired = self.is_closed = True
-        process.channels.discard(self)
-        process.retired.discard(self)
-        self._channel.close()
-        self._stubs.clear()
-        del self._channel
+    def fail(self, cause: str) -> None:
+        callers = [*self.waiting, *(stream.caller for stream in self._streams.values())]
+        self.waiting, self._streams, self._sending = {}, {}, {}
+        self.retire()
+        for caller in callers:
+            caller.on_status("UNAVAILABLE", cause)
 
+    def _end(self, stream: Stream, code: str, details: str) -> None:
+        del self._streams[stream.number]
+        if self._sending.pop(stream.number, None):
+            self._socket.send(_frame(_RESET, 0, stream.number, _CANCEL))
+        stream.caller.on_status(code, details)
+        self._close_if_over()
 
-class _Process:
-    def __init__(self) -> None:
-        self._inherited: list[set[Channel]] = []
-        self.channels: set[Channel] = set()
-        self.after_fork()
+    def receive(self, data: bytes) -> None:
+        data, place, self.heard_at = self._input + data, 0, now()
+        try:
+            while len(data) - place >= _HEAD.size:
+                length_and_kind, flags, number = _HEAD.unpack_from(data, place)
+                if (length := length_and_kind >> 8) > _FRAME_BYTES_MAX:
+                    raise OSError("the server does not speak gRPC, or only with TLS")
+                if (end := place + _HEAD.size + length) > len(data):
+                    break
+                self._take_frame(length_and_kind & 255, flags, number, data[place + _HEAD.size:end])
+                place = end
+        except (IndexError, ValueError, struct.error) as error:
+            raise OSError(f"the server has sent a malformed frame: {error}") from None
+        self._input = data[place:]
 
-    def after_fork(self) -> None:
-        # Channels are left only after a fork without Python's hooks. Closing them would break the parent's calls.
-        for channel in self.channels:
-            channel.is_retired = channel.is_closed = True
-        self._inherited.append(self.channels)
-        self.channels = set()
-        self.retired: set[Channel] = set()
-        self.has_started_grpc = False  # since the last fork
-        self.guard = threading.RLock()
+    def _take_frame(self, kind: int, flags: int, number: int, payload: bytes) -> None:
+        stream, size = self._streams.get(number), len(payload)
+        if kind in (_DATA, _HEADERS) and flags & _PADDED:
+            payload = payload[1:size - payload[0]]
+        if kind == _DATA:
+            self._take_data(stream, flags, payload, size)
+        elif kind in (_HEADERS, _CONTINUATION):
+            if kind == _HEADERS:
+                self._block, self._block_flags, payload = b"", flags, payload[5 if flags & _PRIORITY else 0:]
+            self._block += payload
+            if flags & _END_HEADERS:
+                self._take_headers(stream, self._decoder.decode(self._block))
+        elif kind == _RESET and stream:
+            self._end(stream, "UNAVAILABLE", "the server has reset the stream")
+        elif kind == _SETTINGS and not flags & _ACK:
+            self._take_settings({name: value for name, value in struct.iter_unpack(">HI", payload)})
+        elif kind == _PING and not flags & _ACK:
+            self._socket.send(_frame(_PING, _ACK, 0, payload))
+        elif kind == _GOAWAY:
+            self.retire()
+            last = struct.unpack_from(">I", payload)[0]
+            for refused in [each for each in self._streams.values() if each.number > last]:
+                self._end(refused, "UNAVAILABLE", "the server is closing the connection")
+        elif kind == _WINDOW_UPDATE:
+            if stream:
+                stream.window += int.from_bytes(payload, "big")
+            elif not number:
+                self._window += int.from_bytes(payload, "big")
+            self._send_data([])
 
-    def close_idle(self) -> None:
-        """Closes the retired channels without calls. gRPC's own threads must not call this."""
-        for channel in [channel for channel in self.retired if not channel.calls]:
-            channel.close()
+    def _take_settings(self, settings: dict[int, int]) -> None:
+        self._streams_max = max(1, settings.get(_STREAMS_MAX, self._streams_max))
+        change = settings.get(_INITIAL_WINDOW, self._initial_window) - self._initial_window
+        self._initial_window += change
+        for stream in self._sending.values():
+            stream.window += change
+        self._send_data([_frame(_SETTINGS, _ACK, 0)])
+        self.is_ready, waiting, self.waiting = True, self.waiting, {}
+        for caller in waiting:
+            caller.dispatch()
+        self._close_if_over()
 
-    def before_fork(self) -> None:
-        forks.check()
-        self.guard.acquire()
-        deadline = time.monotonic() + _FORK_WAITS_S
-        for channel in list(self.channels):
-            channel.drain(deadline)
-            channel.close()
-        # gRPC shuts down in the background after its last channel. A child would wait for ever for a mutex that one
-        # of those threads holds. They stay if the program has channels of its own.
-        deadline = time.monotonic() + _FORK_WAITS_S
-        while self.has_started_grpc and _has_grpc_threads() and time.monotonic() < deadline:
-            time.sleep(0.001)
-        self.has_started_grpc = False
+    def _take_headers(self, stream: Stream | None, fields: dict[bytes, bytes]) -> None:
+        if not stream:
+            return
+        stream.heard_at, status = self.heard_at, fields.get(b":status", b"200")
+        if b"grpc-status" in fields:
+            self._end(stream, _CODES[int(fields[b"grpc-status"])], unquote(fields.get(b"grpc-message", b"")))
+        elif status != b"200" or self._block_flags & _END_STREAM:
+            self._sending[stream.number] = stream  # The stream may still be open, and so needs a reset.
+            self._end(stream, _CODES_OF_HTTP.get(status, "UNAVAILABLE"), f"HTTP status {status.decode()}")
 
-    def after_fork_in_parent(self) -> None:
-        self.guard.release()
-
-
-process = _Process()
-forks.watchers.add(process)
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=process.before_fork, after_in_parent=process.after_fork_in_parent)
+    def _take_data(self, stream: Stream | None, flags: int, payload: bytes, size: int) -> None:
+        self._unacknowledged += size
+        if self._unacknowledged > _CONNECTION_WINDOW // 4:
+            self._socket.send(_frame(_WINDOW_UPDATE, 0, 0, struct.pack(">I", self._unacknowledged)))
+            self._unacknowledged = 0
+        if not stream:
+            return
+        stream.heard_at, received = self.heard_at, stream.received
+        stream.unacknowledged += size
+        if stream.unacknowledged > _STREAM_WINDOW // 4:
+            self._socket.send(_frame(_WINDOW_UPDATE, 0, stream.number, struct.pack(">I", stream.unacknowledged)))
+            stream.unacknowledged = 0
+        received += payload
+        while len(received) >= 5 and len(received) >= (end := 5 + int.from_bytes(received[1:5], "big")):
+            message = bytes(received[5:end])
+            del received[:end]
+            stream.caller.on_message(message)
+            if stream.number not in self._streams:
+                return
+        if flags & _END_STREAM:
+            self._end(stream, "UNAVAILABLE", "the stream has ended without a status")

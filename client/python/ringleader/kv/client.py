@@ -1,19 +1,18 @@
 """The blocking client. `ringleader.aio` has the same calls for asyncio.
 
-All objects are thread-safe, apart from a transaction. A callback runs on the thread of its watch, lock or kept key.
+All objects are thread-safe, apart from a transaction, and a signal handler may use them. The callbacks of one watch,
+lock or kept key run in their order on a background thread, or in a greenlet under gevent.
 """
 
 import contextlib
 from collections.abc import Iterator
-from concurrent import futures
 from typing import TypeVar
 
 from . import operations
-from .connection import Connection
 from .errors import LostError
 from .holding import Claim, ClaimBase, KeyClaim, LockBase, LockClaim, OnLost
-from .retries import blocking, run
-from .tasks import stop_tasks
+from .retries import GRACE_S, blocking, run
+from .tasks import plain_callback, stop_tasks
 from .values import Data, Duration, Holder, PrefixState, Value, wait_seconds
 from .watching import OnStatus, PrefixFollower, WatchBase, follow_key, follow_lock
 
@@ -24,11 +23,10 @@ Self = TypeVar("Self", bound="_Held")
 class Watch(WatchBase[T]):
     def next(self, timeout: Duration | None = None) -> T:
         """Returns the next state. Raises TimeoutError after `timeout`, and StopIteration if the watch is closed."""
-        follower = self._own_follower()
-        with follower.condition:
-            if not follower.condition.wait_for(follower.is_ready, wait_seconds(timeout)):
-                raise TimeoutError("the watch has no new state")
-            return self._take(StopIteration)
+        states: list[T] = []
+        if not self._follower.bell.wait(lambda: self._poll(states, StopIteration), wait_seconds(timeout)):
+            raise TimeoutError("the watch has no new state")
+        return states[0]
 
     def __next__(self) -> T:
         return self.next()
@@ -48,19 +46,21 @@ class _Held(ClaimBase):
         super().__init__(task)
         try:
             task.start()
-            task.granted.result()
+            task.bell.wait(task.is_decided, task.grant_wait_s)
+            task.check_granted()
         except BaseException:
             task.stop()
             raise
 
     def release(self) -> None:
         """Gives it up, or raises LostError if it was lost before. In an outage, it ends with its term instead."""
-        self._task.stop().result()
+        self._task.stop()
+        self._task.bell.wait(self._task.has_ended, self._task.connection.timeout_s + GRACE_S)
+        self._task.check_released()
 
     def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until `is_held` is False, and returns whether that happened within `timeout`."""
-        if not self._task.is_inherited():
-            futures.wait([self._task.ended], wait_seconds(timeout))
+        self._task.bell.wait(self._task.has_ended, wait_seconds(timeout))
         return not self.is_held()
 
     def __enter__(self: Self) -> Self:
@@ -84,7 +84,6 @@ class Transaction(operations.TransactionBase):
 
 
 class Bucket(operations.BucketBase):
-    get = blocking(operations.get)
     put = blocking(operations.put)
     delete = blocking(operations.delete)
     increment = blocking(operations.increment)
@@ -93,6 +92,12 @@ class Bucket(operations.BucketBase):
     batch_write = blocking(operations.batch_write)
     entries = blocking(operations.entries)
     delete_prefix = blocking(operations.delete_prefix)
+
+    def get(self, key: str) -> Value | None:
+        """Returns the value and its version, or None if the key is missing."""
+        if self._cache and (kept := self._cache.find("Get", self.name, key)):
+            return kept.copy()
+        return run(operations.fetch(self, key))
 
     def transaction(self) -> Transaction:
         return Transaction(self)
@@ -106,40 +111,40 @@ class Bucket(operations.BucketBase):
 
     def watch(self, key: str, *, on_status: OnStatus | None = None) -> Watch[Value | None]:
         """Follows a key. `on_status` gets an error when the watch is cut off, and None when it is current again."""
-        return Watch(follow_key(self._connection, self.name, key, on_status))
+        return Watch(follow_key(self._connection, self.name, key, plain_callback(on_status)))
 
     def watch_prefix(self, prefix: str, *, on_status: OnStatus | None = None) -> Watch[PrefixState]:
         """Follows a prefix of an ordered bucket. A state never has half of a transaction."""
-        return Watch(PrefixFollower(self._connection, self.name, prefix, on_status))
+        return Watch(PrefixFollower(self._connection, self.name, prefix, plain_callback(on_status)))
 
     def keep(self, key: str, value: Data, *, term: Duration = 10, on_lost: OnLost | None = None) -> KeptKey:
         """Stores a key that lives while this process renews it. It is lost if another client puts it."""
-        return KeptKey(KeyClaim(self._connection, self.name, key, value, term, on_lost))
+        return KeptKey(KeyClaim(self._connection, self.name, key, value, term, plain_callback(on_lost)))
 
 
-class Client:
+class Client(operations.ClientBase):
     """The result of `ringleader.connect`. A forked child may use it, but has none of its locks, keys and watches."""
-
-    def __init__(self, connection: Connection) -> None:
-        self._connection = connection
 
     def bucket(self, name: str, ordered: bool = False, *, must_exist: bool = False) -> Bucket:
         """Opens a bucket, and creates it if it is missing. Without `ordered`, a bucket of either kind opens."""
-        return Bucket(self._connection, name, run(operations.open_bucket(self._connection, name, ordered, must_exist)))
+        is_ordered = run(operations.open_bucket(self._connection, name, ordered, must_exist))
+        return Bucket(self._connection, self._cache, name, is_ordered)
 
     def lock(self, name: str, *, value: Data = b"", term: Duration = 30, wait: Duration | None = None, table: str = "",
              remove_on_release: bool = False, on_lost: OnLost | None = None) -> Lock:
         """Waits for a lock. Raises ConditionFailedError if it is still taken after `wait`."""
-        return Lock(LockClaim(self._connection, name, table, value, term, wait, remove_on_release, on_lost))
+        return Lock(LockClaim(self._connection, name, table, value, term, wait, remove_on_release,
+                              plain_callback(on_lost)))
 
     def watch_lock(self, name: str, *, table: str = "", on_status: OnStatus | None = None) -> Watch[Holder | None]:
         """Follows the holder of a lock, which is None while the lock is free."""
-        return Watch(follow_lock(self._connection, name, table, on_status))
+        return Watch(follow_lock(self._connection, name, table, plain_callback(on_status)))
 
     def close(self) -> None:
         """Releases the locks and kept keys, and ends the watches. The end of the program does that too."""
-        futures.wait(stop_tasks(self._connection))
         self._connection.close()
+        bell, have_finished = stop_tasks(self._connection)
+        bell.wait(have_finished, self._connection.timeout_s + GRACE_S)
 
     def __enter__(self) -> "Client":
         return self

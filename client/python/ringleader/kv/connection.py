@@ -1,6 +1,5 @@
 """Chooses the server of each attempt, and sends the attempt."""
 
-import asyncio
 import contextlib
 import os
 import random
@@ -8,188 +7,241 @@ import re
 import socket
 import sys
 import time
-from collections.abc import Sequence
-from typing import Any
+import weakref
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
 
-from ..caching import forks
-from .channels import Channel, process, read_certificates
-from .credentials import CredentialsSource, find_credentials
+from ..caching.fork_gate import fork_gate
+from . import headers
+from .channels import Channel, Stream
+from .cluster import ClusterMark
+from .credentials import Credentials, CredentialsSource, find_credentials
 from .errors import AccessDeniedError, ConditionFailedError, Error, NotFoundError, UnavailableError, ValidationError
+from .loop import Loop, Timer, own_loop
+from .native import now
+from .sockets import read_certificates
 from .values import Duration, seconds
-from .wire import grpc
+from .wire import messages
 
 _REQUEST_BYTES_MAX = 5 << 20
 # The cluster remembers a write's id for 5 minutes, so all attempts must arrive before that.
 _TIMEOUT_MAX_S = 240
 # A younger channel may still be in its handshake, which a slow server would never finish if each failure ended it.
 _REPLACE_AFTER_S = 2
-# The name that all servers share would also match a node, which must never receive a secret.
-_SERVER_NAMES = ("coordinator.ringleader.internal", "gateway.ringleader.internal")
+_UPLOAD_BYTES_PER_S = 16_000
 _METADATA_KEYS = ("ringleader-access-key-id", "ringleader-secret-access-key", "ringleader-session-token")
 _RETRYABLE = {"UNAVAILABLE", "UNKNOWN", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED", "ABORTED", "CANCELLED"}
 _ERRORS = {"INVALID_ARGUMENT": ValidationError, "FAILED_PRECONDITION": ConditionFailedError, "NOT_FOUND": NotFoundError,
            "UNAUTHENTICATED": AccessDeniedError, "PERMISSION_DENIED": AccessDeniedError}
+_SERVICE = messages.DESCRIPTOR.services_by_name["KeyValue"]
+_METHODS = {method.name: (f"/{_SERVICE.full_name}/{method.name}", getattr(messages, method.output_type.name).FromString)
+            for method in _SERVICE.methods}
 
 
-class InterruptedCallError(UnavailableError):
-    """This process has cancelled the attempt, as it does for a fork."""
+class _Servers:
+    """The channels of one client. All calls go to one server until an attempt fails there. Only the loop uses it."""
 
+    def __init__(self, addresses: list[str], folder: str) -> None:
+        self._addresses, self._folder = addresses, folder
+        self._context = read_certificates(folder) if folder else None
+        self._current = random.SystemRandom().randrange(len(addresses))
+        self._turns = [0] * len(addresses)
+        self._channels: list[list[Channel]] = []  # by address; a server may limit the streams of one
+        self._loop: Loop | None = None
 
-class _Server:
-    def __init__(self, address: str) -> None:
-        self.address = address
-        self.channel: Channel | None = None
-        self.name_index = 0  # in _SERVER_NAMES
-        self.has_tried_other_name = False
+    def choose(self, loop: Loop) -> Channel:
+        if loop is not self._loop:
+            self._loop, self._channels = loop, [[] for _ in self._addresses]
+        channels = self._channels[self._current]
+        for channel in channels:
+            if channel.has_room():
+                return channel
+        if self._folder:
+            # A renewal may be replacing the files at this moment.
+            with contextlib.suppress(ValidationError):
+                self._context = fork_gate.run(read_certificates, self._folder)
+        fresh = Channel(loop, self._addresses[self._current], self._turns[self._current], self._context)
+        channels[:] = [*(channel for channel in channels if not channel.is_retired), fresh]
+        return fresh
+
+    def avoid(self, channel: Channel, code: str) -> None:
+        """Directs the next attempt elsewhere. Attempts that fail together count once."""
+        channels = self._channels[self._current]
+        if channel not in channels:
+            return
+        # Behind a load balancer or a name with several addresses, only a new connection reaches another server.
+        is_busy = code in ("RESOURCE_EXHAUSTED", "ABORTED")
+        if channel.is_retired or not is_busy and now() - channel.opened_at > _REPLACE_AFTER_S:
+            self._turns[self._current] += 1
+            while channels:
+                channels.pop().retire()
+        self._current = (self._current + 1) % len(self._addresses)
+
+    def retire(self) -> None:
+        for channels in self._channels:
+            while channels:
+                channels.pop().retire()
+
+    def retire_soon(self) -> None:
+        """Any thread may call it."""
+        if self._loop:
+            self._loop.post(self.retire)
 
 
 class Connection:
-    """The servers of one client. All calls go to one of them until an attempt fails there. Thread-safe."""
+    """The settings and the servers of one client. Its sockets close when nothing refers to it. Thread-safe."""
 
     def __init__(self, addresses: str | Sequence[str] | None, timeout: Duration,
                  certificates: str | os.PathLike[str] | None, credentials: CredentialsSource | None,
                  name: str | None) -> None:
         given = (os.environ.get("RING_COORDINATORS") or "127.0.0.1:7000") if addresses is None else addresses
-        listed = [part.strip() for part in given.split(",")] if isinstance(given, str) else list(given)
-        if not listed or not all(re.fullmatch(r"[^\s,/]+:\d{1,5}", str(address)) for address in listed):
+        self.addresses = [part.strip() for part in given.split(",")] if isinstance(given, str) else list(given)
+        if not self.addresses or not all(re.fullmatch(r"[^\s,/]+:\d{1,5}", str(each)) for each in self.addresses):
             raise ValidationError(f"addresses must be gRPC addresses of the form host:port, not {given!r}")
-        self._servers = [_Server(address) for address in listed]
-        self._current = random.SystemRandom().randrange(len(listed))
         self.timeout_s = seconds("timeout", timeout, 0.001, _TIMEOUT_MAX_S)
         self.name = name or f"{os.path.basename(sys.argv[0]) or 'python'}@{socket.gethostname()}"
         folder = certificates or os.environ.get("RING_CERTIFICATES")
         if credentials and not folder:
             raise ValidationError("credentials are sent only over TLS; pass certificates too, or set RING_CERTIFICATES")
-        self._folder = os.path.abspath(folder) if folder else ""
-        self._certificates = read_certificates(self._folder) if folder else None
-        self._credentials = find_credentials(credentials) if folder else None
+        self.folder = os.path.abspath(folder) if folder else ""
+        self.servers = _Servers(self.addresses, self.folder)
+        self.credentials = find_credentials(credentials) if folder else None
+        self.cluster: ClusterMark | None = None  # only a client with a cache has one
         self.is_closed = False
+        weakref.finalize(self, self.servers.retire_soon).atexit = False
 
     def pause_s(self, failures: int) -> float:
         """Returns the backoff after that many failures in a row. The first round over the servers has none."""
-        rounds = failures // (len(self._servers) * (len(_SERVER_NAMES) if self._folder else 1))
+        rounds = failures // len(self.addresses)
         return random.uniform(0.5, 1) * min(0.01 * 2 ** min(rounds, 6), 0.5) if rounds else 0
 
-    def metadata(self) -> list[tuple[str, str]] | None:
-        if not self._credentials:
-            return None
-        pairs = [(key, text) for key, text in zip(_METADATA_KEYS, self._credentials()) if text]
-        if not all(text.isascii() and text.isprintable() for _, text in pairs):
+    @staticmethod
+    def keys(credentials: Credentials | None) -> tuple[str, ...]:
+        """Returns the three parts of the credentials, which are empty in an open cluster."""
+        keys = tuple(text or "" for text in credentials) if credentials else ("", "", "")
+        if not all(text.isascii() and text.isprintable() for text in keys):
             raise ValidationError("the credentials contain a line break or another character that no key has")
-        return pairs
+        return keys
 
-    def choose(self) -> tuple[_Server, Channel]:
-        """Needs the guard."""
+    def check_open(self) -> None:
         if self.is_closed:
             raise Error("the client is closed")
-        if process.retired:
-            process.close_idle()
-        server = self._servers[self._current]
-        if server.channel is None or server.channel.is_retired:
-            if self._folder:
-                # A renewal may be replacing the files at this moment.
-                with contextlib.suppress(ValidationError):
-                    self._certificates = read_certificates(self._folder)
-            server.channel = Channel(server.address, _SERVER_NAMES[server.name_index], self._certificates)
-        return server, server.channel
-
-    def avoid(self, server: _Server, channel: Channel, code: str) -> None:
-        """Directs the next attempt elsewhere. Attempts that fail together count once."""
-        with process.guard:
-            if channel.is_retired or server is not self._servers[self._current]:
-                return
-            if self._folder and code == "UNAVAILABLE" and not channel.has_answered:
-                # The handshake fails if the server has the other role.
-                channel.retire()
-                server.name_index ^= 1
-                server.has_tried_other_name = not server.has_tried_other_name
-                if server.has_tried_other_name:
-                    return
-            # Behind a load balancer, only a new connection reaches another server.
-            is_busy = code in ("RESOURCE_EXHAUSTED", "ABORTED")
-            if not is_busy and time.monotonic() - channel.opened_at > _REPLACE_AFTER_S:
-                channel.retire()
-            self._current = (self._current + 1) % len(self._servers)
 
     def close(self) -> None:
-        """Refuses new attempts, and lets those in flight finish."""
-        forks.check()
-        with process.guard:
-            self.is_closed = True
-            for server in self._servers:
-                if server.channel:
-                    server.channel.retire()
-            process.close_idle()
+        """Refuses new calls, and lets the attempts in flight and the clean-up of the tasks finish."""
+        self.is_closed = True
+        self.servers.retire_soon()
+
+
+class Send(NamedTuple):
+    """One attempt. It ends when its server is silent for `silence_s`, and after `limit_s` in any case."""
+
+    connection: Connection
+    method: str
+    request: Any
+    silence_s: float
+    limit_s: float
+    # Makes it a stream. It runs on the loop, and ends the stream by returning True.
+    on_message: Callable[[Any], object] | None = None
 
 
 class Attempt:
-    """One call at one server. Its `with` block turns gRPC's errors into ours; UnavailableError means "try again"."""
+    """One call at one server. Any thread makes it, and the loop runs it. UnavailableError means "try again"."""
 
-    def __init__(self, connection: Connection, method: str, request: Any) -> None:
-        self._connection, self._request = connection, request.SerializeToString()
+    def __init__(self, send: Send, on_end: Callable[[], object]) -> None:
+        self._send, self._on_end, self._request = send, on_end, send.request.SerializeToString()
         if len(self._request) > _REQUEST_BYTES_MAX:
             raise ValidationError(f"a request has up to 5 MiB, and this one has {len(self._request):,} bytes")
-        self._metadata = connection.metadata()
-        self.is_stopped = False  # its caller has cancelled it, which says nothing about the server
-        forks.check()
-        with process.guard:
-            self._server, self._channel = connection.choose()
-            self._stub = self._channel.stub(method)
-            self._channel.calls[self] = None
+        keys = Connection.keys(send.connection.credentials()) if send.connection.credentials else ()
+        self._metadata = headers.encode(pair for pair in zip(_METADATA_KEYS, keys) if pair[1]) if keys else b""
+        self._path, self._parse = _METHODS[send.method]
+        self._cluster = None if send.on_message else send.connection.cluster
+        self._has_changed_cluster = False
+        self._channel: Channel | None = None
+        self._stream: Stream | None = None
+        self._timer: Timer | None = None
+        self._response: Any = None
+        self._error: Exception | None = None
+        self.loop, self.has_ended = own_loop(), False
 
-    def __enter__(self) -> "Attempt":
-        return self
+    def result(self) -> Any:
+        if not self.has_ended:
+            raise UnavailableError("this process, which has not sent it in time")
+        if self._error:
+            # The exception's traceback will refer to this object.
+            error, self._error = self._error, None
+            raise error
+        return self._response
 
-    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        del self._channel.calls[self]
-        del self._stub
-        is_ours = self._channel.is_closed or self.is_stopped
-        if is_ours and isinstance(error, (grpc.RpcError, grpc.FutureCancelledError, ValueError)):
-            raise InterruptedCallError(f"{self._server.address}, and this process interrupted it") from None
-        if isinstance(error, grpc.RpcError):
-            raise self._failure(error.code().name, error.details() or "") from None
+    def start(self) -> None:
+        began, send = now(), self._send
+        self._deadline = began + send.limit_s
+        # Nothing shows the progress of an upload, so a large request gets more time, but leaves half for a retry.
+        upload_s = min(len(self._request) / _UPLOAD_BYTES_PER_S, max(0, send.limit_s / 2 - send.silence_s))
+        self._timer = self.loop.call_at(min(began + send.silence_s + upload_s, self._deadline), self._check_silence)
+        self.dispatch()
 
-    def _failure(self, code: str, details: str) -> Error:
-        if code == "CANCELLED" and details.startswith("Locally cancelled"):
-            code, details = "DEADLINE_EXCEEDED", "the stream has fallen silent"
-        if code in _RETRYABLE or (code == "INTERNAL" and "RST_STREAM" in details):
-            self._connection.avoid(self._server, self._channel, code)
-            return UnavailableError(f"{self._server.address}: {code}: {details}")
-        self.answered()
-        if code == "UNIMPLEMENTED":
-            return Error(f"{self._server.address} does not serve this call. It must be a coordinator or a gateway of "
-                         f"an upgraded cluster: {details}")
-        return _ERRORS[code](details) if code in _ERRORS else Error(f"{self._server.address}: {code}: {details}")
+    def dispatch(self) -> None:
+        connection = self._send.connection
+        self._channel, self._stream = connection.servers.choose(self.loop), None
+        if not self._channel.is_ready:
+            self._channel.waiting[self] = None
+            return
+        self._mark, self._sent_at = self._cluster.header if self._cluster else b"", time.monotonic()
+        self._stream = self._channel.start(self, self._path, self._metadata + self._mark, self._request)
 
-    def answered(self) -> None:
-        self._channel.has_answered, self._server.has_tried_other_name = True, False
+    def _check_silence(self) -> None:
+        assert self._channel
+        heard_at = self._stream.heard_at if self._stream else 0
+        if heard_at and not self._send.on_message:  # Its response may wait behind those of other calls.
+            heard_at = self._channel.heard_at
+        if (due := min(heard_at + self._send.silence_s, self._deadline)) > now() and heard_at:
+            self._timer = self.loop.call_at(due, self._check_silence)
+        else:
+            self.on_status("DEADLINE_EXCEEDED", "the server has not answered in time")
 
-    def send(self, timeout_s: float) -> Any:
-        response = self._stub(self._request, timeout=timeout_s, metadata=self._metadata)
-        if response is None:
-            raise ValueError("gRPC returns no response if its channel is closed during the call")
-        self.answered()
-        return response
-
-    async def send_async(self, timeout_s: float) -> Any:
-        loop, done = asyncio.get_running_loop(), asyncio.Event()
-        call = self._stub.future(self._request, timeout=timeout_s, metadata=self._metadata)
-        self._channel.calls[self] = call
-        call.add_done_callback(lambda _: call_on(loop, done.set))
+    def on_message(self, message: bytes) -> None:
         try:
-            await done.wait()
-        finally:
-            call.cancel()
-        response = call.result()
-        self.answered()
-        return response
+            self._response = self._parse(message)
+            if self._send.on_message and self._send.on_message(self._response):
+                self._end(None)
+        except Exception as error:
+            self._end(Error(f"the server's answer to {self._send.method} cannot be used: {error!r}"))
 
-    def open_stream(self) -> Any:
-        call = self._channel.calls[self] = self._stub(self._request, metadata=self._metadata)
-        return call
+    def on_status(self, code: str, details: str) -> None:
+        assert self._channel
+        address = self._channel.address
+        if code == "OK" and self._response is not None and not self._send.on_message:
+            if self._cluster:
+                self._cluster.confirm(self._mark, self._sent_at)
+            return self._end(None)
+        if code == "FAILED_PRECONDITION" and self._cluster and self._cluster.adopt(details):
+            if not self._has_changed_cluster:
+                self._has_changed_cluster = True
+                return self.dispatch()
+            code = "UNAVAILABLE"
+        if code == "OK":
+            code, details = "UNAVAILABLE", "the server has ended the stream"
+        if code in _RETRYABLE:
+            self._send.connection.servers.avoid(self._channel, code)
+            self._end(UnavailableError(f"{address}: {code}: {details}"))
+        elif code == "UNIMPLEMENTED":
+            self._end(Error(f"{address} does not serve this call. It must be a coordinator or a gateway of an upgraded "
+                            f"cluster: {details}"))
+        else:
+            self._end(_ERRORS[code](details) if code in _ERRORS else Error(f"{address}: {code}: {details}"))
 
+    def cancel(self) -> None:
+        self._end(UnavailableError("this process has interrupted the attempt"))
 
-def call_on(loop: asyncio.AbstractEventLoop, function: Any, *arguments: object) -> None:
-    """Runs a function on the loop from any thread, unless the loop has been closed."""
-    with contextlib.suppress(RuntimeError):
-        loop.call_soon_threadsafe(function, *arguments)
+    def _end(self, error: Exception | None) -> None:
+        if self.has_ended:
+            return
+        self.loop.cancel(self._timer)
+        if self._channel:
+            self._channel.cancel(self, self._stream)
+        if self._send.connection.is_closed:
+            self._send.connection.servers.retire()
+        self._channel = self._stream = None
+        self._error, self.has_ended = error, True
+        self._on_end()

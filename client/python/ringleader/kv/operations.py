@@ -1,12 +1,14 @@
 """The calls of a bucket, as steps that both kinds of client run (see `retries`)."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar
 
-from .connection import Connection
+from ..caching.statistics import Statistics
+from .cache import BucketCache
+from .connection import Connection, Send
 from .errors import Error, UnavailableError
 from .holding import LockBase
-from .retries import Send, Steps, call, unknown_outcome
+from .retries import Steps, call, unknown_outcome
 from .values import Data, Duration, Value, encoded, lifetime_ms, seconds
 from .watching import value_of
 from .wire import messages
@@ -14,9 +16,19 @@ from .wire import messages
 Self = TypeVar("Self", bound="TransactionBase")
 
 
+class ClientBase:
+    def __init__(self, connection: Connection, cache: bool, cache_bytes: int, agent: str | None) -> None:
+        self._connection = connection
+        self._cache = BucketCache(connection, cache_bytes, agent) if cache else None
+
+    def cache_statistics(self) -> Statistics:
+        """Returns the counts of this client's reads in this process. They are all 0 without the option `cache`."""
+        return self._cache.statistics() if self._cache else Statistics(0, 0, 0, 0, 0, 0, None, None)
+
+
 class BucketBase:
-    def __init__(self, connection: Connection, name: str, is_ordered: bool) -> None:
-        self._connection, self.name, self.is_ordered = connection, name, is_ordered
+    def __init__(self, connection: Connection, cache: BucketCache | None, name: str, is_ordered: bool) -> None:
+        self._connection, self._cache, self.name, self.is_ordered = connection, cache, name, is_ordered
 
     def _call(self, method: str, **fields: Any) -> Steps[Any]:
         return call(self._connection, method, getattr(messages, f"{method}Request")(bucket=self.name, **fields))
@@ -34,8 +46,34 @@ def _several(keys: Iterable[str]) -> list[str]:
     return list(keys)
 
 
-def get(self: BucketBase, key: str) -> Steps[Value | None]:
-    """Returns the value and its version, or None if the key is missing."""
+def _parse_value(body: bytes) -> Value | None:
+    return value_of(messages.Value.FromString(body))
+
+
+def _parse_values(body: bytes) -> list[Value | None]:
+    return [value_of(value) for value in messages.BatchGetResponse.FromString(body).values]
+
+
+def _parse_entries(body: bytes) -> dict[str, bytes]:
+    return {entry.key: entry.value for entry in messages.ListResponse.FromString(body).entries}
+
+
+def _cached(self: BucketBase, method: str, subject: object, parse: Callable[[bytes], Any], **fields: Any) -> Steps[Any]:
+    """Returns a function that copies the result, or None if a server must answer."""
+    if not self._cache:
+        return None
+    if kept := self._cache.find(method, self.name, subject):
+        return kept.copy
+    request = getattr(messages, f"{method}Request")(bucket=self.name, **fields)
+    return (yield from self._cache.fetch(method, subject, request, parse))
+
+
+def fetch(self: BucketBase, key: str) -> Steps[Value | None]:
+    """Does the work of `get` after a miss in this process."""
+    if self._cache:
+        request = messages.GetRequest(bucket=self.name, key=key)
+        if copy := (yield from self._cache.fetch("Get", key, request, _parse_value)):
+            return copy()
     return value_of((yield from self._call("Get", key=key)))
 
 
@@ -63,7 +101,10 @@ def touch(self: BucketBase, key: str, ttl: Duration | None) -> Steps[None]:
 
 def batch_get(self: BucketBase, keys: Iterable[str]) -> Steps[list[Value | None]]:
     """Returns the values of up to 100 keys, in their order."""
-    return [value_of(value) for value in (yield from self._call("BatchGet", keys=_several(keys))).values]
+    keys = _several(keys)
+    if copy := (yield from _cached(self, "BatchGet", tuple(keys), _parse_values, keys=keys)):
+        return copy()
+    return [value_of(value) for value in (yield from self._call("BatchGet", keys=keys)).values]
 
 
 def batch_write(self: BucketBase, puts: Mapping[str, Data] | None = None, deletes: Iterable[str] = (), *,
@@ -82,7 +123,9 @@ def page(self: BucketBase, prefix: str, token: str, keys_only: bool) -> Steps[tu
 
 
 def entries(self: BucketBase, prefix: str = "") -> Steps[dict[str, bytes]]:
-    """Returns the keys of a prefix with their values. In an ordered bucket, up to about 1 MiB are one state."""
+    """Returns the keys of a prefix with their values. In an ordered bucket, they are one state."""
+    if copy := (yield from _cached(self, "List", prefix, _parse_entries, prefix=prefix)):
+        return copy()
     found, token = yield from page(self, prefix, "", False)
     while token:
         more, token = yield from page(self, prefix, token, False)
@@ -97,7 +140,7 @@ def delete_prefix(self: BucketBase, prefix: str, *, timeout: Duration = 600) -> 
     yield from self._call("OpenBucket", must_exist=True)
     request = messages.DeletePrefixRequest(bucket=self.name, prefix=prefix)
     try:
-        return (yield Send(self._connection, "DeletePrefix", request, timeout_s)).deleted
+        return (yield Send(self._connection, "DeletePrefix", request, timeout_s, timeout_s)).deleted
     except Error as error:
         if isinstance(error, UnavailableError) or type(error) is Error:
             raise unknown_outcome("DeletePrefix", error) from None

@@ -1,42 +1,43 @@
 """The retry policy, and the two ways to run it.
 
 An operation is a generator of steps without I/O of its own. `blocking` makes it a method, and `awaitable` a coroutine.
+A `Task` runs such steps on the loop.
 """
 
 import asyncio
 import functools
 import itertools
 import os
-import time
-from collections.abc import Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator
 from typing import Any, NamedTuple, ParamSpec, TypeVar
 
-from .connection import Attempt, Connection
+from .connection import Attempt, Connection, Send
 from .errors import ConditionFailedError, Error, UnavailableError, UnknownOutcomeError, ValidationError
+from .native import Bell, now
 
 ATTEMPT_S = 3.0
+# A caller stops waiting this long after the loop should have ended its attempt.
+GRACE_S = 1.0
 T = TypeVar("T")
 P = ParamSpec("P")
 
 
-class Send(NamedTuple):
-    connection: Connection
-    method: str
-    request: Any
-    timeout_s: float
+class Pause(NamedTuple):
+    """A pause of a task, which a stop ends."""
+
+    until: float
+
+
+class Local(NamedTuple):
+    """Work in the caller's own thread or asyncio task."""
+
+    run: Callable[[], Any]
+    run_async: Callable[[], Awaitable[Any]]
 
 
 # A number is a pause in seconds. A Send is answered with its response or its error.
-Steps = Generator[Send | float, Any, T]
-
-
-def now() -> float:
-    """Returns the seconds of a clock that also runs while the machine sleeps, where the system has one."""
-    return time.monotonic() if _CLOCK is None else time.clock_gettime(_CLOCK)
-
-
-# On macOS, CLOCK_MONOTONIC counts sleep, and time.monotonic() does not.
-_CLOCK = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", None))
+Step = Send | Pause | Local | float
+Steps = Generator[Step, Any, T]
 
 
 def unknown_outcome(method: str, cause: Error) -> UnknownOutcomeError:
@@ -55,7 +56,7 @@ def call(connection: Connection, method: str, request: Any, timeout_s: float | N
         if is_write:
             request.call.attempt = attempt
         try:
-            return (yield Send(connection, method, request, min(attempt_s, left_s)))
+            return (yield Send(connection, method, request, attempt_s, left_s))
         except UnavailableError as error:
             failure = str(error)
         except (ConditionFailedError, ValidationError):
@@ -73,15 +74,22 @@ def call(connection: Connection, method: str, request: Any, timeout_s: float | N
     raise unknown_outcome(method, late) if is_write else late
 
 
-def send(step: Send) -> Any:
-    with Attempt(step.connection, step.method, step.request) as attempt:
-        return attempt.send(step.timeout_s)
-
-
-def _perform(step: Send | float) -> Any:
-    if isinstance(step, Send):
-        return send(step)
-    time.sleep(step)
+def _perform(step: Step) -> Any:
+    if isinstance(step, Local):
+        return step.run()
+    bell = Bell()
+    if not isinstance(step, Send):
+        assert not isinstance(step, Pause)
+        return bell.wait(lambda: False, step)
+    step.connection.check_open()
+    attempt = Attempt(step, bell.ring)
+    try:
+        attempt.loop.post(attempt.start)
+        bell.wait(lambda: attempt.has_ended, step.limit_s + GRACE_S)
+        return attempt.result()
+    finally:
+        if not attempt.has_ended:
+            attempt.loop.post(attempt.cancel)
 
 
 def run(steps: Steps[T]) -> T:
@@ -98,11 +106,21 @@ def run(steps: Steps[T]) -> T:
         return end.value
 
 
-async def _perform_async(step: Send | float) -> Any:
+async def _perform_async(step: Step) -> Any:
+    if isinstance(step, Local):
+        return await step.run_async()
     if not isinstance(step, Send):
+        assert not isinstance(step, Pause)
         return await asyncio.sleep(step)
-    with Attempt(step.connection, step.method, step.request) as attempt:
-        return await attempt.send_async(step.timeout_s)
+    step.connection.check_open()
+    attempt = Attempt(step, (bell := Bell()).ring)
+    try:
+        attempt.loop.post(attempt.start)
+        await bell.wait_async(lambda: attempt.has_ended, step.limit_s + GRACE_S)
+        return attempt.result()
+    finally:
+        if not attempt.has_ended:
+            attempt.loop.post(attempt.cancel)
 
 
 async def run_async(steps: Steps[T]) -> T:

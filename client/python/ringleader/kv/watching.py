@@ -1,16 +1,19 @@
-"""Watches. A thread reads each stream into the newest state, so a slow program never has a backlog."""
+"""Watches. The loop folds each stream into the newest state, so a slow program never has a backlog."""
 
 import weakref
 from collections.abc import Callable
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NamedTuple, TypeVar
 
-from .connection import Connection, InterruptedCallError
+from .connection import Connection
 from .errors import Error, UnavailableError
-from .tasks import Task, notify
+from .native import original
+from .retries import Steps
+from .tasks import Task
 from .values import Holder, PrefixState, Snapshot, Value
 from .wire import messages
 
 T = TypeVar("T")
+_CHANGES_MAX = 100_000
 # Gets the error when a watch is cut off from the cluster, and None when it is current again.
 OnStatus = Callable[[Error | None], object]
 
@@ -24,70 +27,49 @@ def _holder_of(message: messages.Holder) -> Holder | None:
 
 
 class Follower(Task, Generic[T]):
-    """Keeps a stream open at some server. A subclass folds its messages into a state, under the condition."""
+    """Keeps a stream open at some server. A subclass folds its messages into states that never change."""
 
     def __init__(self, connection: Connection, method: str, request: Any, on_status: OnStatus | None) -> None:
         super().__init__(connection)
         self._method, self._request, self._on_status = method, request, on_status
         self._is_cut_off = False
+        self._failures = 0
         self.is_current = False
         self.error: Exception | None = None
-        self.wakers: set[Callable[[], None]] = set()  # of asyncio tasks that wait
 
     def apply(self, message: Any) -> bool:
         """Returns whether the state is complete after the message."""
         raise NotImplementedError
 
-    def has_news(self) -> bool:
+    def take(self) -> list[T]:
+        """Returns the newest state, unless it equals the last one. One thread of the program calls it at a time."""
         raise NotImplementedError
 
-    def take(self) -> T:
-        raise NotImplementedError
-
-    def is_ready(self) -> bool:
-        """Returns whether the program's wait is over."""
-        return self.is_stopped or self.error is not None or self.has_news()
-
-    def work(self) -> None:
+    def work(self) -> Steps[None]:
         try:
-            self._follow()
+            while (yield from self.back_off(self._failures)):
+                try:
+                    yield self.stream(self._method, self._request, self._take_message)
+                except UnavailableError as error:
+                    self._failures += 1
+                    # The search for a first server is not an outage until all have failed.
+                    if not self.is_stopped and (self.is_current or self.connection.pause_s(self._failures)):
+                        self._report(error)
         except Exception as error:
             self.error = error
         self.is_current = False
-        self._wake()
 
-    def _wake(self) -> None:
-        with self.condition:
-            if self.is_ready():
-                self.condition.notify_all()
-                for wake in self.wakers:
-                    wake()
-
-    def _follow(self) -> None:
-        failures = 0
-        while self.back_off(failures):
-            try:
-                with self.stream(self._method, self._request) as stream:
-                    for message in stream:
-                        with self.condition:
-                            is_complete = self.apply(message)
-                        if is_complete:
-                            failures = 0
-                            self._report(None)
-                            self._wake()
-            except InterruptedCallError:
-                pass
-            except UnavailableError as error:
-                failures += 1
-                # The search for a first server is not an outage until all have failed.
-                if self.is_current or self.connection.pause_s(failures):
-                    self._report(error)
+    def _take_message(self, message: Any) -> None:
+        if self.apply(message):
+            self._failures = 0
+            self._report(None)
+            self.bell.ring()
 
     def _report(self, error: Error | None) -> None:
         self.is_current = error is None
         if self._is_cut_off == self.is_current:
             self._is_cut_off = not self.is_current
-            notify(self._on_status, error)
+            self.notify(self._on_status, error)
 
 
 class StateFollower(Follower[T]):
@@ -104,46 +86,53 @@ class StateFollower(Follower[T]):
             self._newest = message.state
         return message.HasField("state")
 
-    def has_news(self) -> bool:
-        return self._newest != self._delivered
+    def take(self) -> list[T]:
+        if (newest := self._newest) == self._delivered:
+            return []
+        self._delivered = newest
+        return [self._convert(newest)]
 
-    def take(self) -> T:
-        self._delivered = self._newest
-        return self._convert(self._newest)
+
+class _Version(NamedTuple):
+    number: int  # 0 before the first state
+    values: Snapshot
+    # The number of the last change of each key that has changed after version `since`. Later changes may be in it.
+    changes: dict[str, int]
+    since: int
 
 
 class PrefixFollower(Follower[PrefixState]):
     def __init__(self, connection: Connection, bucket: str, prefix: str, on_status: OnStatus | None) -> None:
         request = messages.WatchPrefixRequest(bucket=bucket, prefix=prefix, heartbeats=True)
         super().__init__(connection, "WatchPrefix", request, on_status)
-        self._newest = self._delivered = Snapshot({})
-        self._changed: set[str] = set()  # the keys in which those two differ
-        self._has_state = self._has_delivered = False
+        self._newest = self._delivered = _Version(0, Snapshot({}), {}, 0)
         self._partial: dict[str, bytes | None] = {}  # the changes of a state that is not complete yet
 
     def apply(self, message: messages.WatchPrefixResponse) -> bool:
+        _, values, changes, since = newest = self._newest
         if message.reset:
-            self._partial = dict.fromkeys(self._newest)
+            self._partial = dict.fromkeys(values)
         self._partial.update((entry.key, entry.value) for entry in message.entries)
         self._partial.update(dict.fromkeys(message.deleted))
-        if message.more:
-            return False
-        changes, self._partial = self._partial, {}
-        for key, value in changes.items():
-            if value == self._delivered.get(key):
-                self._changed.discard(key)
-            else:
-                self._changed.add(key)
-        self._newest, self._has_state = self._newest.after(changes), True
+        if message.more or newest.number and not self._partial:
+            return not message.more
+        partial, self._partial, delivered = self._partial, {}, self._delivered.number
+        if delivered > since:
+            changes, since = {key: number for key, number in changes.items() if number > delivered}, delivered
+        elif len(changes) > _CHANGES_MAX:  # The program then compares all keys.
+            changes, since = {}, newest.number
+        changes.update(dict.fromkeys(partial, newest.number + 1))
+        self._newest = _Version(newest.number + 1, values.after(partial), changes, since)
         return True
 
-    def has_news(self) -> bool:
-        return bool(self._changed) if self._has_delivered else self._has_state
-
-    def take(self) -> PrefixState:
-        changed, self._changed = frozenset(self._changed), set()
-        self._delivered, self._has_delivered = self._newest, True
-        return PrefixState(self._newest, changed)
+    def take(self) -> list[PrefixState]:
+        old, new = self._delivered, self._newest
+        if new is old:
+            return []
+        keys = list(new.changes) if new.since <= old.number else [*old.values, *new.values]
+        changed = frozenset(key for key in keys if old.values.get(key) != new.values.get(key))
+        self._delivered = new
+        return [PrefixState(new.values, changed)] if changed or not old.number else []
 
 
 def follow_key(connection: Connection, bucket: str, key: str, on_status: OnStatus | None) -> Follower[Value | None]:
@@ -164,8 +153,9 @@ class WatchBase(Generic[T]):
 
     def __init__(self, follower: Follower[T]) -> None:
         self._follower = follower
+        self._taking = original("_thread", "RLock")()  # The loop never takes it.
+        weakref.finalize(self, follower.stop).atexit = False
         follower.start()
-        weakref.finalize(self, follower.stop)
 
     def is_current(self) -> bool:
         """Returns False before the first state, while the watch is cut off from the cluster, and after its end."""
@@ -175,15 +165,16 @@ class WatchBase(Generic[T]):
         """Ends the watch and its iteration. Any thread may call it."""
         self._follower.stop()
 
-    def _own_follower(self) -> Follower[T]:
-        if self._follower.is_inherited():
+    def _poll(self, states: list[T], end: type[Exception]) -> bool:
+        """Adds the next state to `states` if there is one, or raises the end of the watch."""
+        follower = self._follower
+        if follower.is_inherited():
             raise Error("this watch belongs to the parent process; start another one after the fork")
-        return self._follower
-
-    def _take(self, end: type[Exception]) -> T:
-        """Needs the condition, and a follower that is ready."""
-        if self._follower.is_stopped:
+        if follower.is_stopped:
             raise end
-        if self._follower.error and not self._follower.has_news():
-            raise self._follower.error
-        return self._follower.take()
+        error = follower.error
+        with self._taking:
+            states += follower.take()
+        if error and not states:
+            raise error
+        return bool(states)
