@@ -1,88 +1,50 @@
 package ringleader
 
 import (
-	"context"
 	"net/url"
-	"strings"
-	"sync"
-	"time"
+	"reflect"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"ringleader.invalid/ringleader.git/client/go/internal/agent"
 )
 
-type keys struct{ id, secret, token string }
+type keys = agent.Keys
 
 func keysOf(credentials aws.Credentials) keys {
-	return keys{credentials.AccessKeyID, credentials.SecretAccessKey, credentials.SessionToken}
+	return keys{ID: credentials.AccessKeyID, Secret: credentials.SecretAccessKey, Token: credentials.SessionToken}
 }
 
-// grant lets a client use the results of a scope until a time of the boot clock, while its binding holds.
-type grant struct {
-	scope    uint64
-	untilNs  int64
-	endpoint url.URL
-	bound    *binding
-}
-
-const (
-	patienceMin = 50 * time.Millisecond
-	// The first responses are slow for other reasons than distance.
-	timedResponsesMin = 8
-)
-
-// binding is the cluster that a route leads to, with the agent of that cluster.
+// binding is the cluster that a route leads to.
 type binding struct {
-	label     string
+	agent.Binding
 	firstKeys keys
-	link      *link // nil if the endpoint names no cluster
-	counters  *counters
-	confirmed confirmation
-
-	mutex     sync.Mutex
-	responses int64
-	fastest   time.Duration
 }
 
-func isSecured(label string) bool {
-	return strings.Contains(label, "/secured/")
+type grant struct {
+	agent.Grant
+	endpoint url.URL
 }
 
-func (b *binding) holds(nowNs int64) bool {
-	return b.confirmed.holds(b.label, nowNs)
+// result is a kept response: either an output of the SDK or a body.
+type result struct {
+	output    reflect.Value
+	counts    counts
+	body      []byte
+	bodyBytes int
 }
 
-func (b *binding) noteResponse(took time.Duration) {
-	b.mutex.Lock()
-	defer b.mutex.Unlock()
-	if b.responses++; b.responses == 1 || took < b.fastest {
-		b.fastest = took
+// find returns the result that has the buffer's key and may be served to the caller, and its grant. Otherwise it
+// returns the reason.
+func (c *Cache) find(key *keyBuffer, known *routes, caller grantKey) (*result, *grant, string) {
+	granted := known.grants.get(caller)
+	if granted == nil && known.grants.isEmpty() {
+		return nil, nil, "first_read"
+	} else if granted == nil {
+		return nil, nil, "credentials_changed"
 	}
-}
-
-// patience returns how long a read waits for the agent. It grows with the distance to the cluster, and leaves most of
-// the time before a deadline to the endpoint.
-func (b *binding) patience(ctx context.Context) time.Duration {
-	b.mutex.Lock()
-	defer b.mutex.Unlock()
-	patience := patienceMin
-	if b.responses >= timedResponsesMin {
-		patience = max(patience, 3*b.fastest)
+	kept, reason := c.results.Find(key.bytes, &granted.Grant)
+	if kept == nil {
+		return nil, nil, reason
 	}
-	if deadline, exists := ctx.Deadline(); exists {
-		return min(patience, time.Until(deadline)/3)
-	}
-	return patience
-}
-
-func (b *binding) ask(ctx context.Context, signer keys, operation string, body []byte, patience time.Duration) *reply {
-	var sent keys // An open cluster has no use for the secret.
-	if isSecured(b.label) {
-		sent = signer
-	}
-	lines := strings.Join([]string{operation, b.label, sent.id, sent.secret, sent.token, ""}, "\n")
-	answer := b.link.ask(ctx, append([]byte(lines), body...), patience)
-	if answer.kind == kindFailed && b.counters.failure.Swap(answer) != answer {
-		b.counters.fail(string(answer.body))
-	}
-	return answer
+	return &kept.Value, granted, ""
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
+	"ringleader.invalid/ringleader.git/client/go/internal/agent"
 )
 
 // Options are the settings of a Cache. Each zero value selects the default.
@@ -42,14 +43,15 @@ type Options struct {
 // Cache holds the results of any number of clients. It is safe for concurrent use.
 type Cache struct {
 	options  Options
-	results  results
-	counters counters
+	settings agent.Settings
+	results  agent.Results[result]
+	counters agent.Counters
 	routes   atomic.Pointer[routes]
 	latest   atomic.Pointer[binding] // of any client
 	isClosed atomic.Bool
 
 	mutex sync.Mutex
-	links map[string]*link // by the cluster's id; nil for endpoints that name no cluster
+	links map[string]*agent.Link // by the cluster's id; nil for endpoints that name no cluster
 }
 
 var addressPattern = regexp.MustCompile(`^[^\s,/]+:\d{1,5}$`)
@@ -66,22 +68,21 @@ func New(options Options) (*Cache, error) {
 			return nil, fmt.Errorf("ringleader: Coordinators must have the form host:port, not %q", address)
 		}
 	}
-	if options.BytesMax = cmp.Or(options.BytesMax, 64<<20); options.BytesMax < 1<<20 || options.BytesMax > 1<<40 {
-		return nil, fmt.Errorf("ringleader: BytesMax must be from 1 MiB to 1 TiB, not %d", options.BytesMax)
-	}
-	if len(options.Agent) > 64 {
-		return nil, fmt.Errorf("ringleader: Agent must be a name of at most 64 bytes, not %q", options.Agent)
-	}
 	if folder := cmp.Or(options.Certificates, os.Getenv("RING_CERTIFICATES")); folder != "" {
 		var err error
 		if options.Certificates, err = filepath.Abs(folder); err != nil {
 			return nil, fmt.Errorf("ringleader: Certificates: %w", err)
 		}
 	}
-	cache := &Cache{options: options, links: map[string]*link{}}
+	cache := &Cache{options: options, links: map[string]*agent.Link{}}
+	cache.settings = agent.Settings{Coordinators: options.Coordinators, BytesMax: options.BytesMax,
+		Certificates: options.Certificates, Agent: options.Agent, Program: options.Program}
+	if err := cache.settings.Check("BytesMax"); err != nil {
+		return nil, fmt.Errorf("ringleader: %w", err)
+	}
 	cache.routes.Store(&routes{})
-	cache.results.bytesMax = options.BytesMax / 2
-	cache.counters.logger = options.Logger
+	cache.results.BytesMax = cache.settings.BytesMax / 2
+	cache.counters.Logger = options.Logger
 	return cache, nil
 }
 
@@ -98,21 +99,36 @@ func (c *Cache) Close() error {
 	defer c.mutex.Unlock()
 	c.isClosed.Store(true)
 	c.latest.Store(nil)
-	c.results.close()
+	c.results.Close()
 	for _, each := range c.links {
 		if each != nil {
-			each.release()
+			each.Release()
 		}
 	}
 	clear(c.links)
 	return nil
 }
 
+// Statistics are the counts of a cache: Hits, SlowHits, Misses, Bypassed, Reasons, Failures, LastFailure, Entries,
+// Bytes and AgentPID. Each attempt of the SDK counts as a read. Its methods Samples and PrometheusText export them.
+type Statistics = agent.Statistics
+
+// Sample is one series of a metric, with the fields Name, Help, IsCounter, Labels and Value.
+type Sample = agent.Sample
+
+// Statistics returns the current counts.
+func (c *Cache) Statistics() Statistics {
+	if bound := c.latest.Load(); bound != nil {
+		return c.counters.Statistics(&c.results, &bound.Binding)
+	}
+	return c.counters.Statistics(&c.results, nil)
+}
+
 // AgentPrometheusText returns the agent's metrics, or nothing while no agent answers.
 func (c *Cache) AgentPrometheusText(ctx context.Context) string {
 	if bound := c.latest.Load(); bound != nil {
-		if answer := bound.ask(ctx, bound.firstKeys, "Metrics", nil, 2*replyTimeout); answer.kind == kindAnswer {
-			return string(answer.body)
+		if answer := bound.Ask(ctx, bound.firstKeys, "Metrics", nil, 2*agent.ReplyTimeout); answer.Kind == agent.KindAnswer {
+			return string(answer.Body)
 		}
 	}
 	return ""
@@ -120,12 +136,12 @@ func (c *Cache) AgentPrometheusText(ctx context.Context) string {
 
 // learn notes that a request on the route has got status 200 and the label. It returns the route's binding, or nil.
 func (c *Cache) learn(taken route, signer keys, label string, took time.Duration) *binding {
-	if bound, _ := c.routes.Load().find(taken, signer.id); bound != nil && bound.label == label {
-		bound.noteResponse(took)
+	if bound, _ := c.routes.Load().find(taken, signer.ID); bound != nil && bound.Label == label {
+		bound.NoteResponse(took)
 	} else if isNew := c.bind(taken, signer, label, bound != nil); isNew && label == "" {
-		c.counters.fail(taken.url + " is not a Ringleader gateway, or is of a release without the SDK cache")
+		c.counters.Fail(taken.url + " is not a Ringleader gateway, or is of a release without the SDK cache")
 	}
-	if bound, _ := c.routes.Load().find(taken, signer.id); bound != nil && bound.label == label {
+	if bound, _ := c.routes.Load().find(taken, signer.ID); bound != nil && bound.Label == label {
 		return bound
 	}
 	return nil
@@ -139,20 +155,20 @@ func (c *Cache) bind(taken route, signer keys, label string, hasMoved bool) bool
 		return false
 	}
 	cluster, _, _ := strings.Cut(label, "/")
-	agent, isKnown := c.links[cluster]
+	link, isKnown := c.links[cluster]
 	if !isKnown && label != "" {
-		agent = acquireLink(newLauncher(c.options, label), cluster)
+		link = agent.AcquireLink(c.settings, label)
 	}
-	c.links[cluster] = agent
+	c.links[cluster] = link
 	// The other routes may have moved too.
 	if hasMoved || !isKnown {
 		c.routes.Store(&routes{})
 	}
-	bound := &binding{label: label, firstKeys: signer, link: agent, counters: &c.counters}
+	bound := &binding{agent.Binding{Label: label, Link: link, Counters: &c.counters}, signer}
 	c.routes.Load().add(taken, bound)
-	if agent != nil {
+	if link != nil {
 		c.latest.Store(bound)
-		agent.prepare()
+		link.Prepare()
 	}
 	return !isKnown
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/smithy-go/middleware"
 	"github.com/aws/smithy-go/tracing"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"ringleader.invalid/ringleader.git/client/go/internal/agent"
 )
 
 // Client is a client of the SDK whose hits skip the SDK. It fits every interface that *dynamodb.Client fits.
@@ -116,7 +117,7 @@ type call struct {
 	origin   any
 	requests atomic.Int32 // A retry, or a middleware's own call with the same context, makes a second one.
 	reason   string
-	answer   *reply // to the first request
+	answer   *agent.Reply // to the first request
 }
 
 type callKey struct{}
@@ -140,9 +141,9 @@ func read[In, Out any](ctx context.Context, c *Client, operation byte, input *In
 	if known := cache.routes.Load(); !known.grants.isEmpty() {
 		// If the provider fails, the SDK asks it again and reports the error.
 		credentials, _ := c.provider.Retrieve(ctx)
-		kept, granted, obstacle := cache.results.find(buffer, known, grantKey{c.origin, keysOf(credentials)})
+		kept, granted, obstacle := cache.find(buffer, known, grantKey{c.origin, keysOf(credentials)})
 		if reason = obstacle; reason == "" {
-			cache.counters.countHit(buffer)
+			cache.counters.CountHit(buffer.stripe)
 			output := new(Out)
 			(&copier{room: kept.counts}).copyValue(reflect.ValueOf(output).Elem(), kept.output)
 			*metadataOf(output) = hitMetadata(ctx, granted.endpoint, kept.bodyBytes)
@@ -161,16 +162,15 @@ func read[In, Out any](ctx context.Context, c *Client, operation byte, input *In
 		var measured copier
 		private := reflect.New(reflect.TypeFor[Out]()).Elem()
 		measured.copyValue(private, reflect.ValueOf(output).Elem())
-		fresh := &result{output: private, counts: measured.counts, size: measured.size,
-			bodyBytes: len(pending.answer.body)}
+		fresh := result{output: private, counts: measured.counts, bodyBytes: len(pending.answer.Body)}
 		if measured.hasFailed {
 			pending.reason = "unknown_type"
-		} else if !cache.results.keep(buffer, pending.answer, fresh) {
+		} else if !cache.results.Keep(buffer.bytes, pending.answer, fresh, measured.size) {
 			pending.reason = "too_large"
 		}
 	}
 	if pending.answer != nil {
-		cache.counters.count(pending.reason, "", pending.answer.kind == kindAnswer)
+		cache.counters.Count(pending.reason, "", pending.answer.Kind == agent.KindAnswer)
 	}
 	return output, err
 }

@@ -32,11 +32,11 @@ func TestARequestHasOnlyItsOwnSecret(t *testing.T) {
 		return request.Clone(t.Context())
 	}
 	wrong, first, second := sign("wrong"), sign("right"), sign("right")
-	if found := takeSigner(wrong); found == nil || found.secret != "wrong" {
+	if found := takeSigner(wrong); found == nil || found.Secret != "wrong" {
 		t.Errorf("the request with the wrong secret has %v", found)
 	}
 	for _, request := range []*http.Request{first, second} {
-		if found := takeSigner(request); found == nil || found.secret != "right" {
+		if found := takeSigner(request); found == nil || found.Secret != "right" {
 			t.Errorf("a request with the right secret has %v", found)
 		}
 	}

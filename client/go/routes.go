@@ -90,13 +90,13 @@ func (r *routes) find(taken route, keyID string) (*binding, string) {
 		return nil, "starting"
 	case latest == nil:
 		return nil, "other_endpoint"
-	case strings.HasSuffix(latest.label, "/secured/"): // The agent refuses the keys of another cluster.
+	case strings.HasSuffix(latest.Label, "/secured/"): // The agent refuses the keys of another cluster.
 		return latest, ""
 	}
 	return nil, "credentials_changed"
 }
 
 func (r *routes) add(taken route, bound *binding) {
-	r.bindings.put(bindingKey{taken, bound.firstKeys.id}, bound)
+	r.bindings.put(bindingKey{taken, bound.firstKeys.ID}, bound)
 	r.bindings.put(bindingKey{route: taken}, bound)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
+	"ringleader.invalid/ringleader.git/client/go/internal/agent"
 )
 
 const (
@@ -71,7 +72,7 @@ func takeSigner(request *http.Request) *keys {
 	}
 	signed, _ := request.Response.Body.(*signature)
 	request.Response = nil
-	if signed == nil || signed.keys.id != id || signed.keys.token != request.Header.Get("X-Amz-Security-Token") {
+	if signed == nil || signed.keys.ID != id || signed.keys.Token != request.Header.Get("X-Amz-Security-Token") {
 		return nil
 	}
 	return &signed.keys
@@ -118,7 +119,7 @@ func (t *transport) Do(request *http.Request) (*http.Response, error) {
 		}
 	}
 	if reason != "" {
-		t.cache.counters.count(reason, "", false)
+		t.cache.counters.Count(reason, "", false)
 		return t.send(current)
 	}
 	return t.read(current, pending, operation, body)
@@ -135,13 +136,13 @@ func (e *exchange) bind() (reason string) {
 		return "other_credentials"
 	case e.request.Body == nil:
 		return "changed_by_hook"
-	case e.request.ContentLength > requestBytesMax:
+	case e.request.ContentLength > agent.RequestBytesMax:
 		return "too_large"
 	}
-	if e.bound, reason = e.routes.find(e.route, e.signer.id); e.bound != nil && e.bound.link == nil {
+	if e.bound, reason = e.routes.find(e.route, e.signer.ID); e.bound != nil && e.bound.Link == nil {
 		return "not_ringleader"
 	}
-	if e.bound != nil && !e.bound.holds(bootNs()) {
+	if e.bound != nil && !e.bound.Holds(agent.BootNs()) {
 		return "starting"
 	}
 	return reason
@@ -156,43 +157,42 @@ func (t *transport) read(current *exchange, pending *call, operation string, bod
 	} else {
 		key.bytes = append(append(append(key.bytes, 0), operation...), body...)
 		var kept *result
-		if kept, _, reason = cache.results.find(key, current.routes, caller); reason == "" {
-			cache.counters.slowHits.Add(1)
+		if kept, _, reason = cache.find(key, current.routes, caller); reason == "" {
+			cache.counters.SlowHits.Add(1)
 			return respond(request, kept.body), nil
 		}
 	}
-	askedNs := bootNs()
-	answer := bound.ask(request.Context(), caller.keys, operation, body, bound.patience(request.Context()))
-	if answer.scopeMs > 0 {
-		current.routes.grants.put(caller,
-			&grant{answer.scope, askedNs + int64(answer.scopeMs)*1e6, *request.URL, bound})
+	askedNs := agent.BootNs()
+	answer := bound.Ask(request.Context(), caller.keys, operation, body, bound.Patience(request.Context()))
+	if answer.ScopeMs > 0 {
+		current.routes.grants.put(caller, &grant{agent.GrantOf(answer, askedNs, &bound.Binding), *request.URL})
 	}
 	var response *http.Response
 	var err error
-	isUsable := answer.kind == kindAnswer
+	isUsable := answer.Kind == agent.KindAnswer
 	if isUsable {
-		response = respond(request, answer.body)
+		response = respond(request, answer.Body)
 	} else {
 		response, err = t.send(current)
-		isUsable = answer.kind == kindNeedsVerdict && err == nil && response.StatusCode == http.StatusOK &&
-			response.Header.Get(labelHeader) == bound.label
+		isUsable = answer.Kind == agent.KindNeedsVerdict && err == nil && response.StatusCode == http.StatusOK &&
+			response.Header.Get(labelHeader) == bound.Label
 	}
-	if isUsable && len(answer.ticket) > 0 {
-		if answer.kind == kindNeedsVerdict {
+	if isUsable && len(answer.Ticket) > 0 {
+		if answer.Kind == agent.KindNeedsVerdict {
 			// The ticket covers the agent's body, and not the endpoint's.
 			_, _ = io.Copy(io.Discard, response.Body)
 			_ = response.Body.Close()
-			response = respond(request, answer.body)
+			response = respond(request, answer.Body)
 		}
 		if pending != nil {
 			pending.answer = answer
 			return response, nil
 		}
-		if !cache.results.keep(key, answer, &result{body: answer.body, size: int64(cap(answer.body))}) {
+		if !cache.results.Keep(key.bytes, answer, result{body: answer.Body}, int64(cap(answer.Body))) {
 			reason = "too_large"
 		}
 	}
-	cache.counters.count(cmp.Or(answer.reason, reason), answer.advice, answer.kind == kindAnswer)
+	cache.counters.Count(cmp.Or(answer.Reason, reason), answer.Advice, answer.Kind == agent.KindAnswer)
 	return response, err
 }
 
@@ -202,15 +202,14 @@ func (t *transport) send(current *exchange) (*http.Response, error) {
 	if current.signer == nil || t.network == nil {
 		return t.plain.Do(current.request)
 	}
-	question, began, beganNs := questionLike(t.plain, current.request), time.Now(), bootNs()
+	question, began, beganNs := questionLike(t.plain, current.request), time.Now(), agent.BootNs()
 	response, err := t.plain.Do(current.request)
 	if err != nil || response.StatusCode != http.StatusOK {
 		return response, err
 	}
 	label := response.Header.Get(labelHeader)
 	if bound := t.cache.learn(current.route, *current.signer, label, time.Since(began)); bound != nil {
-		bound.confirmed.question.Store(question)
-		bound.confirmed.confirm(beganNs)
+		bound.Confirm(beganNs, question.ask)
 	}
 	return response, nil
 }

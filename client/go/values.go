@@ -9,6 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb/types"
 	"github.com/aws/smithy-go/middleware"
+	"ringleader.invalid/ringleader.git/client/go/internal/agent"
 )
 
 type item = map[string]types.AttributeValue
@@ -19,8 +20,6 @@ var (
 	metadataType  = reflect.TypeFor[middleware.Metadata]()
 )
 
-const scopeBytes = 8
-
 // keyBuffer builds the key of a result. The first bytes are left for the scope.
 type keyBuffer struct {
 	bytes  []byte
@@ -30,7 +29,7 @@ type keyBuffer struct {
 var (
 	bufferCount atomic.Uint32
 	keyBuffers  = sync.Pool{New: func() any {
-		return &keyBuffer{bytes: make([]byte, scopeBytes, 512), stripe: bufferCount.Add(1)}
+		return &keyBuffer{bytes: make([]byte, agent.ScopeBytes, 512), stripe: bufferCount.Add(1)}
 	}}
 )
 
@@ -40,7 +39,7 @@ func newKeyBuffer() *keyBuffer {
 
 func (b *keyBuffer) free() {
 	if cap(b.bytes) <= 64<<10 {
-		b.bytes = b.bytes[:scopeBytes]
+		b.bytes = b.bytes[:agent.ScopeBytes]
 		keyBuffers.Put(b)
 	}
 }

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"iter"
@@ -25,6 +26,11 @@ type Entry struct {
 
 func entryOf(value *kvpb.Value) Entry {
 	return Entry{Found: value.GetFound(), Value: value.GetValue(), Version: value.GetVersion()}
+}
+
+// copyOf is for a cached value, because the program may change the bytes that it gets.
+func copyOf(value *kvpb.Value) Entry {
+	return Entry{Found: value.Found, Value: bytes.Clone(value.Value), Version: value.Version}
 }
 
 // BucketOption is Ordered or MustExist.
@@ -106,6 +112,9 @@ func milliseconds(span time.Duration) int64 {
 
 // Get returns the state of a key. A missing key is not an error.
 func (b *Bucket) Get(ctx context.Context, key string) (Entry, error) {
+	if kept := b.client.cache.read(ctx, cachedGet, b.name, key); kept != nil {
+		return copyOf(kept.(*kvpb.Value)), nil
+	}
 	value := &kvpb.Value{}
 	err := b.client.call(ctx, kvpb.KeyValue_Get_FullMethodName, &kvpb.GetRequest{Bucket: b.name, Key: key}, value)
 	return entryOf(value), err
@@ -114,12 +123,15 @@ func (b *Bucket) Get(ctx context.Context, key string) (Entry, error) {
 // BatchGet returns the states of up to 100 keys, in their order.
 func (b *Bucket) BatchGet(ctx context.Context, keys ...string) ([]Entry, error) {
 	request, response := &kvpb.BatchGetRequest{Bucket: b.name, Keys: keys}, &kvpb.BatchGetResponse{}
-	if err := b.client.call(ctx, kvpb.KeyValue_BatchGet_FullMethodName, request, response); err != nil {
+	convert := entryOf
+	if kept := b.client.cache.read(ctx, cachedBatchGet, b.name, keys...); kept != nil {
+		response, convert = kept.(*kvpb.BatchGetResponse), copyOf
+	} else if err := b.client.call(ctx, kvpb.KeyValue_BatchGet_FullMethodName, request, response); err != nil {
 		return nil, err
 	}
 	entries := make([]Entry, len(response.Values))
 	for i, value := range response.Values {
-		entries[i] = entryOf(value)
+		entries[i] = convert(value)
 	}
 	return entries, nil
 }
@@ -212,9 +224,15 @@ func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[string, erro
 	}
 }
 
-// Entries returns the keys of a prefix with their values. In an ordered bucket, up to about 1 MiB are one state.
+// Entries returns the keys of a prefix with their values. In an ordered bucket, they are one state.
 func (b *Bucket) Entries(ctx context.Context, prefix string) (map[string][]byte, error) {
 	found := map[string][]byte{}
+	if kept := b.client.cache.read(ctx, cachedList, b.name, prefix); kept != nil {
+		for _, entry := range kept.(*kvpb.ListResponse).Entries {
+			found[entry.Key] = bytes.Clone(entry.Value)
+		}
+		return found, nil
+	}
 	err := b.scan(ctx, prefix, false, func(entry *kvpb.Entry) bool {
 		found[entry.Key] = entry.Value
 		return true
@@ -237,7 +255,7 @@ func (b *Bucket) DeletePrefix(ctx context.Context, prefix string) (uint64, error
 		timeout = 0
 	}
 	request, response := &kvpb.DeletePrefixRequest{Bucket: b.name, Prefix: prefix}, &kvpb.DeletePrefixResponse{}
-	err := b.client.send(ctx, kvpb.KeyValue_DeletePrefix_FullMethodName, request, response, timeout)
+	err := b.client.send(ctx, kvpb.KeyValue_DeletePrefix_FullMethodName, request, response, 0, timeout)
 	if errors.Is(err, ErrUnavailable) || errors.Is(err, errUnexpected) {
 		err = withEnd(ctx, unknownOutcome(err))
 	}

@@ -18,7 +18,6 @@ import (
 
 const (
 	attemptMax      = 3 * time.Second
-	silenceMax      = 5 * time.Second
 	requestBytesMax = 5 << 20
 )
 
@@ -77,15 +76,21 @@ func (c *Client) attempt(ctx context.Context, request proto.Message, timeout tim
 	return err
 }
 
-// send makes one attempt of a call.
-func (c *Client) send(ctx context.Context, method string, request, response proto.Message, timeout time.Duration) error {
-	return c.attempt(ctx, request, timeout, func(ctx context.Context, channel *channel) error {
-		return channel.Invoke(ctx, method, request, response)
+// send makes one attempt of a call. It ends when its server is unresponsive for `silence`, and after `limit` in any case.
+// Either may be 0, which is unlimited.
+func (c *Client) send(ctx context.Context, method string, request, response proto.Message, silence, limit time.Duration) error {
+	return c.attempt(ctx, request, limit, func(ctx context.Context, channel *channel) error {
+		return c.cache.marked(ctx, func(ctx context.Context) error {
+			return channel.exchange(ctx, method, request, response, silence, limit)
+		})
 	})
 }
 
 // call repeats a request until it has a definite answer. A request with a Call is a write.
 func (c *Client) call(ctx context.Context, method string, request, response proto.Message) error {
+	if c.life.Err() != nil {
+		return ErrClosed
+	}
 	return c.callWithin(ctx, method, request, response, c.timeout, attemptMax)
 }
 
@@ -103,7 +108,7 @@ func (c *Client) callWithin(ctx context.Context, method string, request, respons
 		if write != nil {
 			write.Attempt = uint32(number)
 		}
-		err := c.send(ctx, method, request, response, min(attemptTimeout, left))
+		err := c.send(ctx, method, request, response, attemptTimeout, left)
 		if err == nil || errors.Is(err, ErrConditionFailed) || errors.Is(err, ErrInvalid) {
 			return err
 		}
@@ -136,9 +141,8 @@ func stream[Response any](ctx context.Context, c *Client, method string, request
 		err := c.attempt(ctx, request, 0, func(ctx context.Context, channel *channel) error {
 			ctx, cancel := context.WithCancelCause(ctx)
 			defer cancel(nil)
-			silent := status.Error(codes.DeadlineExceeded, "the stream has fallen silent")
-			silence := time.AfterFunc(silenceMax, func() { cancel(silent) })
-			defer silence.Stop()
+			stopTimer := channel.traffic.afterSilence(cancel)
+			defer func() { stopTimer() }()
 			opened, err := channel.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, method)
 			if err == nil {
 				err = opened.SendMsg(request)
@@ -150,15 +154,15 @@ func stream[Response any](ctx context.Context, c *Client, method string, request
 			for err == nil {
 				message := new(Response)
 				if err = opened.RecvMsg(message); err == nil {
-					silence.Stop()
+					stopTimer()
 					if !yield(message, nil) {
 						return nil
 					}
-					silence.Reset(silenceMax)
+					stopTimer = channel.traffic.afterSilence(cancel)
 				}
 			}
-			if context.Cause(ctx) == silent {
-				return silent
+			if context.Cause(ctx) == errSilent {
+				return errSilent
 			}
 			if err == io.EOF {
 				return status.Error(codes.Unavailable, "the server has ended the stream")

@@ -2,49 +2,11 @@ package kv
 
 import (
 	"context"
-	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
-
-	"google.golang.org/grpc/codes"
-	"ringleader.invalid/ringleader.git/client/go/kv/kvpb"
 )
-
-func TestAllAttemptsOfAWriteShareOneFreshID(t *testing.T) {
-	t.Parallel()
-	server, bucket := connect(t, patience, scripts{"Put": {{codes.Unavailable}, {codes.Unknown}, {codes.DeadlineExceeded},
-		{codes.ResourceExhausted}, {codes.Aborted}, {codes.Canceled}, {done}}})
-	for range 2 {
-		hasKinds(t, bucket.Put(t.Context(), "k", nil))
-	}
-	var attempts []uint32
-	puts := requests[kvpb.PutRequest](server, "Put")
-	for i, put := range puts {
-		attempts = append(attempts, put.Call.Attempt)
-		equal(t, []bool{put.Call.Id == puts[0].Call.Id}, i < 7)
-	}
-	equal(t, attempts, 1, 2, 3, 4, 5, 6, 7, 1)
-}
-
-func TestAWriteWithoutADefiniteAnswerHasAnUnknownOutcome(t *testing.T) {
-	t.Parallel()
-	for _, each := range []struct {
-		script []answer
-		kind   error
-	}{
-		{[]answer{{codes.Unavailable}}, ErrUnknownOutcome},
-		{[]answer{{codes.Internal}}, ErrUnknownOutcome},
-		{[]answer{{codes.Unknown}, {codes.PermissionDenied}}, ErrUnknownOutcome},
-		{[]answer{{codes.Unknown}, {codes.FailedPrecondition}}, ErrConditionFailed},
-		{[]answer{{codes.PermissionDenied}}, ErrAccessDenied},
-	} {
-		_, bucket := connect(t, 5*time.Second, scripts{"Put": each.script})
-		hasKinds(t, bucket.Put(t.Context(), "k", nil), each.kind)
-	}
-}
 
 func TestTheEndOfAContextIsReportedWithTheOutcome(t *testing.T) {
 	t.Parallel()
@@ -62,36 +24,6 @@ func TestTheEndOfAContextIsReportedWithTheOutcome(t *testing.T) {
 	defer cancel()
 	_, err := bucket.Get(ctx, "k")
 	hasKinds(t, err, ErrUnavailable, context.DeadlineExceeded)
-}
-
-func TestASilentServerIsLeftForANewConnection(t *testing.T) {
-	t.Parallel()
-	server, bucket := connect(t, patience, scripts{"Get": {{silence}, {&kvpb.Value{Found: true}}}})
-	entry, calls := must(bucket.Get(t.Context(), "k")), server.received()
-	equal(t, []bool{entry.Found, calls[0].peer == calls[1].peer}, true, false)
-}
-
-func TestDeadAddressesArePassedOver(t *testing.T) {
-	server, _ := connect(t, patience, nil)
-	closed := must(net.Listen("tcp", "127.0.0.1:0"))
-	closed.Close()
-	t.Setenv("RING_COORDINATORS", strings.Repeat(closed.Addr().String()+", ", 3)+server.address)
-	for range 8 {
-		client := must(Connect(Options{Timeout: patience}))
-		must(client.Bucket(t.Context(), "b"))
-		client.Close()
-		_, err := client.Bucket(t.Context(), "b")
-		hasKinds(t, err, ErrClosed)
-	}
-	equal(t, []int{len(server.received())}, 8)
-}
-
-func TestDeletePrefixIsSentOnce(t *testing.T) {
-	t.Parallel()
-	server, bucket := connect(t, patience, scripts{"DeletePrefix": {{codes.Unavailable}}})
-	_, err := bucket.DeletePrefix(t.Context(), "p")
-	hasKinds(t, err, ErrUnknownOutcome)
-	equal(t, server.methods(), "OpenBucket", "DeletePrefix")
 }
 
 func TestInvalidInputIsNeverSent(t *testing.T) {

@@ -70,7 +70,9 @@ func (c *claim) release() error {
 	if cause := context.Cause(c.held); errors.Is(cause, ErrLost) {
 		return cause
 	}
-	<-c.done
+	if err := c.client.await(c.done); err != nil {
+		return err
+	}
 	if errors.Is(c.outcome, ErrConditionFailed) {
 		return failure(ErrLost, "%s: %v", c.subject, c.outcome)
 	}

@@ -11,15 +11,19 @@ package kv
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 )
+
+const defaultTimeout = 10 * time.Second
 
 // The cluster remembers a write's id for 5 minutes, so all attempts must arrive before that.
 const timeoutMax = 4 * time.Minute
@@ -39,6 +43,16 @@ type Options struct {
 	Credentials aws.CredentialsProvider
 	// Name is the name of this client in `ringctl locks`. The default is the program's name and its host.
 	Name string
+	// Cache makes repeated calls of Get, BatchGet and Entries come from memory. Their results are never stale.
+	Cache bool
+	// CacheBytes is the memory of the cache, of which the agent gets half. The default is 64 MiB.
+	CacheBytes int64
+	// Agent is the name of an agent that you run yourself, for example in a sidecar.
+	Agent string
+	// Program is the path of the program ringleader, which is the agent. The default is in RINGLEADER_BIN or on the PATH.
+	Program string
+	// Logger receives the cache's warnings. The default is slog.Default().
+	Logger *slog.Logger
 }
 
 // Client calls one of its servers, and moves to the next when an attempt fails there.
@@ -46,6 +60,7 @@ type Client struct {
 	servers *servers
 	timeout time.Duration
 	name    string
+	cache   *cache // nil without the option
 
 	life  context.Context // ends when Close begins
 	end   context.CancelCauseFunc
@@ -76,9 +91,16 @@ func Connect(options Options) (*Client, error) {
 		trimmed = append(trimmed, address)
 	}
 	host, _ := os.Hostname()
-	c := &Client{servers: newServers(trimmed, security), timeout: cmp.Or(options.Timeout, 10*time.Second),
+	c := &Client{servers: newServers(trimmed, security), timeout: cmp.Or(options.Timeout, defaultTimeout),
 		name: cmp.Or(options.Name, filepath.Base(os.Args[0])+"@"+host)}
 	c.life, c.end = context.WithCancelCause(context.Background())
+	if options.Cache {
+		if c.cache, err = newCache(c.servers, options); err != nil {
+			return nil, err
+		}
+		runtime.AddCleanup(c, func(unused *cache) { go unused.close() }, c.cache)
+	}
+	runtime.AddCleanup(c, (*servers).close, c.servers)
 	return c, nil
 }
 
@@ -87,9 +109,29 @@ func (c *Client) Close() error {
 	c.mutex.Lock()
 	c.end(ErrClosed)
 	c.mutex.Unlock()
-	c.claims.Wait()
-	c.servers.close()
-	return nil
+	c.cache.close()
+	done := make(chan struct{})
+	go func() {
+		c.claims.Wait()
+		c.servers.close()
+		close(done)
+	}()
+	return c.await(done)
+}
+
+// await waits for a clean-up, which goes on in the background after the client's timeout.
+func (c *Client) await(done <-chan struct{}) error {
+	select {
+	case <-done:
+		return nil
+	case <-time.After(c.timeout):
+		return failure(ErrUnknownOutcome, "no server has confirmed a release in time, so it may last until its term ends")
+	}
+}
+
+// cleanUpTimeout is at least that of a default client, so that a short one leaves no lock and no key behind.
+func (c *Client) cleanUpTimeout() time.Duration {
+	return max(c.timeout, defaultTimeout)
 }
 
 // untilClose returns a context that also ends with the client.

@@ -166,7 +166,7 @@ func (l *Lock) awaitOffer(request *kvpb.LockRequest) error {
 func (l *Lock) renew(ctx context.Context, timeout time.Duration) (time.Time, error) {
 	sentAt := time.Now()
 	request := &kvpb.RenewRequest{Holding: l.holding, TermMs: milliseconds(l.term)}
-	return sentAt, l.client.send(ctx, kvpb.KeyValue_Renew_FullMethodName, request, &kvpb.Done{}, timeout)
+	return sentAt, l.client.send(ctx, kvpb.KeyValue_Renew_FullMethodName, request, &kvpb.Done{}, timeout, timeout)
 }
 
 // elapsed also asks the time of day, because the monotonic clock stops while the machine sleeps.
@@ -216,7 +216,7 @@ func (l *Lock) giveUp() error {
 	}
 	request := &kvpb.UnlockRequest{Holding: l.holding, Remove: l.settings.removes, Call: newCall()}
 	return l.client.callWithin(context.Background(), kvpb.KeyValue_Unlock_FullMethodName, request, &kvpb.Done{},
-		l.client.timeout, l.attemptTimeout())
+		l.client.cleanUpTimeout(), l.attemptTimeout())
 }
 
 // IsHeld is never true for two holders. It reads the clock, so it is exact even just after a pause of this process.

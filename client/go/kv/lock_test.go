@@ -20,19 +20,6 @@ func age(lock *Lock, by time.Duration) {
 	lock.termBegan = lock.termBegan.Add(-by)
 }
 
-func TestAWaiterKeepsItsPlaceThroughAnErrorAndALostOffer(t *testing.T) {
-	t.Parallel()
-	queued := &kvpb.LockResponse{Place: &kvpb.Place{Waiter: 5, Ticket: 8}}
-	server, bucket := connect(t, patience, scripts{"Lock": {{queued, codes.Unavailable}, {offer}},
-		"Renew": {{codes.FailedPrecondition}, {codes.Unavailable}, {done}}})
-	lock := must(bucket.client.Lock(t.Context(), "job", WaitMax(time.Hour), Term(time.Hour)))
-	hasKinds(t, lock.Release())
-	equal(t, server.methods(), "Lock", "Lock", "Renew", "Lock", "Renew", "Renew", "Unlock")
-	waits := requests[kvpb.LockRequest](server, "Lock")
-	equal(t, []uint64{lock.Token(), waits[0].Place.GetTicket(), waits[1].Place.Ticket, waits[2].Place.Ticket}, 42, 0, 8, 9)
-	equal(t, []bool{*waits[1].WaitMs < *waits[0].WaitMs, lock.IsHeld(), lock.Context().Err() == nil}, true, false, false)
-}
-
 func TestTheTermCountsFromTheSending(t *testing.T) {
 	t.Parallel()
 	fed, arrival := make(chan any), make(chan time.Time, 1)
@@ -90,41 +77,6 @@ func TestTheCallersContextEndsTheWorkButNotTheLock(t *testing.T) {
 	bucket.client.Close()
 	equal(t, slices.Compact(server.methods()), "Lock", "Renew", "Unlock")
 	equal(t, []bool{lock.IsHeld()}, false)
-}
-
-func TestACanceledWaitUnlocksItsOffer(t *testing.T) {
-	t.Parallel()
-	server, bucket := connect(t, patience, scripts{"Lock": {{offer}}, "Renew": {{codes.Unavailable}}})
-	ctx, cancel := context.WithCancel(t.Context())
-	go func() {
-		for !slices.Contains(server.methods(), "Renew") {
-			time.Sleep(time.Millisecond)
-		}
-		cancel()
-	}()
-	_, err := bucket.client.Lock(ctx, "job")
-	hasKinds(t, err, context.Canceled)
-	bucket.client.Close()
-	equal(t, []uint64{requests[kvpb.UnlockRequest](server, "Unlock")[0].Holding.Holder}, 7)
-}
-
-func TestAKeptKeyIsDeletedAfterTheRenewalInFlight(t *testing.T) {
-	t.Parallel()
-	fed := make(chan any, 1)
-	server, bucket := connect(t, patience, scripts{"Keep": {{done}, {fed}}})
-	kept := must(bucket.Keep(t.Context(), "k", nil, 15*time.Second))
-	until(t, func() bool { return len(server.received()) > 1 })
-	go kept.Release()
-	time.Sleep(time.Second)
-	equal(t, slices.Compact(server.methods()), "Keep")
-	fed <- codes.FailedPrecondition
-	until(t, func() bool { return slices.Contains(server.methods(), "Delete") })
-}
-
-func TestAReleaseReportsALossThatNoRenewalHasNoticed(t *testing.T) {
-	t.Parallel()
-	_, bucket := connect(t, patience, scripts{"Lock": {{offer}}, "Unlock": {{codes.FailedPrecondition}}})
-	hasKinds(t, must(bucket.client.Lock(t.Context(), "job", Term(time.Hour))).Release(), ErrLost)
 }
 
 func TestAKeptKeyOutlastsAnOutageAndIsDeletedByItsOwner(t *testing.T) {

@@ -19,6 +19,7 @@ type channel struct {
 	address  string
 	openedAt time.Time
 	attempts int
+	traffic  *traffic
 }
 
 // servers chooses the server of each attempt. All attempts go to one of them until one fails there.
@@ -28,13 +29,14 @@ type servers struct {
 
 	mutex    sync.Mutex // also guards channel.attempts
 	channels []*channel // by address; a channel that is not here is retired
+	turns    []int      // by address: how often its channel was replaced
 	current  int
 	isClosed bool
 }
 
 func newServers(addresses []string, security *security) *servers {
 	return &servers{addresses: addresses, security: security, channels: make([]*channel, len(addresses)),
-		current: rand.IntN(len(addresses))}
+		turns: make([]int, len(addresses)), current: rand.IntN(len(addresses))}
 }
 
 // take returns the channel for an attempt, which must give it back.
@@ -45,11 +47,12 @@ func (s *servers) take() (*channel, error) {
 		return nil, ErrClosed
 	}
 	if s.channels[s.current] == nil {
-		address := s.addresses[s.current]
+		address, counted := s.addresses[s.current], &traffic{}
 		connection, err := grpc.NewClient("passthrough:///"+address,
 			grpc.WithTransportCredentials(s.security.transport()),
 			// HTTPS_PROXY names the way out of a network, and not the way to a cluster inside it.
 			grpc.WithNoProxy(),
+			grpc.WithContextDialer(dialer(s.turns[s.current], counted)),
 			grpc.WithDisableRetry(),
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30)),
 			// With adaptive windows, gRPC sends a ping after nearly every response.
@@ -59,7 +62,8 @@ func (s *servers) take() (*channel, error) {
 		if err != nil {
 			return nil, failure(ErrInvalid, "%s: %v", address, err)
 		}
-		s.channels[s.current] = &channel{ClientConn: connection, index: s.current, address: address, openedAt: time.Now()}
+		s.channels[s.current] = &channel{ClientConn: connection, index: s.current, address: address, openedAt: time.Now(),
+			traffic: counted}
 	}
 	taken := s.channels[s.current]
 	taken.attempts++
@@ -83,9 +87,10 @@ func (s *servers) avoid(failed *channel, isBusy bool) {
 	if s.channels[s.current] != failed {
 		return
 	}
-	// Behind a load balancer, only a new connection reaches another server.
+	// Behind a load balancer or a name with several addresses, only a new connection reaches another server.
 	if !isBusy && time.Since(failed.openedAt) > replaceAfter {
 		s.channels[s.current] = nil
+		s.turns[s.current]++
 	}
 	s.current = (s.current + 1) % len(s.addresses)
 }

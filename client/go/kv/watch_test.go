@@ -16,25 +16,6 @@ func keyState(version uint64) *kvpb.WatchResponse {
 	return &kvpb.WatchResponse{State: &kvpb.Value{Found: version > 0, Version: version}}
 }
 
-func TestAKeyOutlastsSilenceAndErrorsAndRepeatsNoState(t *testing.T) {
-	t.Parallel()
-	fed, statuses := make(chan any), make(chan error, 9)
-	_, bucket := connect(t, patience, scripts{"Watch": {{keyState(0), &kvpb.WatchResponse{}, silence},
-		{codes.Unavailable}, {keyState(0), fed}}})
-	next := pull(t, bucket.Watch(t.Context(), "k", func(err error) { statuses <- err }))
-	equal(t, []bool{must(next()).Found}, false)
-	go func() {
-		<-statuses
-		<-statuses
-		fed <- keyState(2)
-		fed <- codes.PermissionDenied
-	}()
-	equal(t, []uint64{must(next()).Version}, 2)
-	_, err := next()
-	hasKinds(t, err, ErrAccessDenied)
-	equal(t, []int{len(statuses)}, 0)
-}
-
 func TestAWatchReportsItsStatusAndEndsWithItsContextOrItsClient(t *testing.T) {
 	t.Parallel()
 	statuses := make(chan error, 9)

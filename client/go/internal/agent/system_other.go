@@ -1,6 +1,6 @@
 //go:build !linux
 
-package ringleader
+package agent
 
 import (
 	"context"
@@ -19,6 +19,7 @@ func dial(context.Context, string, *board, time.Duration) (*connection, error) {
 
 func (*board) check([]byte) (int64, bool) { return 0, false }
 
-func bootNs() int64 { return 0 }
+// BootNs returns the time of a clock that matters only where an agent runs.
+func BootNs() int64 { return 0 }
 
 func ownSession() *syscall.SysProcAttr { return nil }

@@ -1,4 +1,4 @@
-package ringleader
+package agent
 
 import (
 	"context"
@@ -8,27 +8,27 @@ import (
 
 // Protects the rule that a read waits longer for the agent of a distant cluster, but leaves time for the endpoint.
 func TestPatienceFollowsTheDistanceAndTheDeadline(t *testing.T) {
-	var bound binding
+	var bound Binding
 	for range timedResponsesMin {
-		if got := bound.patience(t.Context()); got != patienceMin {
+		if got := bound.Patience(t.Context()); got != patienceMin {
 			t.Errorf("after few responses, the patience is %v", got)
 		}
-		bound.noteResponse(100 * time.Millisecond)
+		bound.NoteResponse(100 * time.Millisecond)
 	}
-	bound.noteResponse(time.Minute)
-	if got := bound.patience(t.Context()); got != 300*time.Millisecond {
+	bound.NoteResponse(time.Minute)
+	if got := bound.Patience(t.Context()); got != 300*time.Millisecond {
 		t.Errorf("the patience is %v", got)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 	defer cancel()
-	if got := bound.patience(ctx); got > 10*time.Millisecond {
+	if got := bound.Patience(ctx); got > 10*time.Millisecond {
 		t.Errorf("before a deadline, the patience is %v", got)
 	}
 }
 
 // Protects the rule that a read reports no failure because its cache was closed during the agent's start.
 func TestAReleasedLinkReportsNoFailure(t *testing.T) {
-	agent := acquireLink(newLauncher(Options{Agent: "unused"}, ""), "cluster")
+	agent := AcquireLink(Settings{Agent: "unused"}, "cluster")
 	agent.mutex.Lock()
 	agent.connect()
 	agent.end()
@@ -38,8 +38,8 @@ func TestAReleasedLinkReportsNoFailure(t *testing.T) {
 		agent.mutex.Lock()
 	}
 	agent.mutex.Unlock()
-	agent.release()
-	if answer := agent.ask(t.Context(), nil, time.Minute); answer.kind == kindFailed {
-		t.Errorf("the read has failed: %s", answer.body)
+	agent.Release()
+	if answer := agent.ask(t.Context(), nil, time.Minute); answer.Kind == KindFailed {
+		t.Errorf("the read has failed: %s", answer.Body)
 	}
 }

@@ -1,4 +1,4 @@
-package ringleader
+package agent
 
 import (
 	"cmp"
@@ -33,21 +33,21 @@ type Sample struct {
 	Value      float64
 }
 
-// Statistics returns the current counts.
-func (c *Cache) Statistics() Statistics {
-	c.counters.mutex.Lock()
-	current := c.counters.totals
+// Statistics returns the current counts, with those of the results and of the latest binding, which may be nil.
+func (c *Counters) Statistics(results interface{ Measure() (int64, int64) }, latest *Binding) Statistics {
+	c.mutex.Lock()
+	current := c.totals
 	current.Reasons = map[string]int64{}
-	maps.Copy(current.Reasons, c.counters.totals.Reasons)
-	c.counters.mutex.Unlock()
-	current.SlowHits = c.counters.slowHits.Load()
+	maps.Copy(current.Reasons, c.totals.Reasons)
+	c.mutex.Unlock()
+	current.SlowHits = c.SlowHits.Load()
 	current.Hits = current.SlowHits
-	for index := range c.counters.hits {
-		current.Hits += c.counters.hits[index].Load()
+	for index := range c.hits {
+		current.Hits += c.hits[index].Load()
 	}
-	current.Entries, current.Bytes = c.results.measure()
-	if bound := c.latest.Load(); bound != nil {
-		current.AgentPID = bound.link.agentPID()
+	current.Entries, current.Bytes = results.Measure()
+	if latest != nil {
+		current.AgentPID = latest.Link.agentPID()
 	}
 	return current
 }
@@ -107,27 +107,29 @@ var ownAdvice = map[string]string{
 	"unknown_type": "the results have types that the cache cannot copy; use Option instead of NewClient",
 }
 
-type counters struct {
+// Counters counts the reads of one cache, and gives each warning once.
+type Counters struct {
 	// Each stripe has its own cache line, so that hits scale over processors.
 	hits [32]struct {
 		_ [120]byte
 		atomic.Int64
 	}
-	slowHits atomic.Int64
-	failure  atomic.Pointer[reply] // the latest that was counted
-	logger   *slog.Logger
+	SlowHits atomic.Int64
+	failure  atomic.Pointer[Reply] // the latest that was counted
+	Logger   *slog.Logger
 	warned   sync.Map
 
 	mutex  sync.Mutex
 	totals Statistics
 }
 
-func (c *counters) countHit(key *keyBuffer) {
-	c.hits[key.stripe%uint32(len(c.hits))].Add(1)
+// CountHit records a hit. Callers on different processors should pass different stripes.
+func (c *Counters) CountHit(stripe uint32) {
+	c.hits[stripe%uint32(len(c.hits))].Add(1)
 }
 
-// count records a read that was not a hit.
-func (c *counters) count(reason, advice string, isMiss bool) {
+// Count records a read that was not a hit.
+func (c *Counters) Count(reason, advice string, isMiss bool) {
 	c.mutex.Lock()
 	if isMiss {
 		c.totals.Misses++
@@ -145,7 +147,8 @@ func (c *counters) count(reason, advice string, isMiss bool) {
 	}
 }
 
-func (c *counters) fail(cause string) {
+// Fail records that the agent could not be used.
+func (c *Counters) Fail(cause string) {
 	c.mutex.Lock()
 	c.totals.Failures++
 	c.totals.LastFailure = cause
@@ -153,8 +156,8 @@ func (c *counters) fail(cause string) {
 	c.warnOnce("", "Ringleader's cache is bypassed: "+cause)
 }
 
-func (c *counters) warnOnce(topic, message string) {
+func (c *Counters) warnOnce(topic, message string) {
 	if _, isRepeated := c.warned.LoadOrStore(topic, true); !isRepeated {
-		cmp.Or(c.logger, slog.Default()).Warn(message)
+		cmp.Or(c.Logger, slog.Default()).Warn(message)
 	}
 }

@@ -1,4 +1,6 @@
-package ringleader
+// Package agent is the application's side of the agent that holds its leases (docs/internals/sdk-cache-protocol.md).
+// The SDK cache and the cache of buckets share it.
+package agent
 
 import (
 	"context"
@@ -11,31 +13,33 @@ import (
 	"time"
 )
 
+// The kinds of replies.
 const (
-	kindAnswer = iota
-	kindNeedsVerdict
-	kindDeclined
-	kindFailed
+	KindAnswer = iota
+	KindNeedsVerdict
+	KindDeclined
+	KindFailed
 )
 
 const (
-	requestBytesMax = 1 << 20
+	RequestBytesMax = 1 << 20
 	replyBytesMax   = 64 << 20
 )
 
 var errNoAgent = errors.New("the agent has ended")
 
-type reply struct {
-	kind           uint32
-	reason, advice string // why there is no ticket
-	ticket, body   []byte
+// Reply is the agent's answer to one request, or the reason why there is none.
+type Reply struct {
+	Kind           uint32
+	Reason, Advice string // why there is no ticket
+	Ticket, Body   []byte
 	board          *board
-	scope          uint64
-	scopeMs        uint32
+	Scope          uint64
+	ScopeMs        uint32
 }
 
-func declined(reason string) *reply {
-	return &reply{kind: kindDeclined, reason: reason}
+func declined(reason string) *Reply {
+	return &Reply{Kind: KindDeclined, Reason: reason}
 }
 
 // connection is one socket to the agent. One request uses it at a time, and none may use it after an error.
@@ -67,11 +71,11 @@ func (c *connection) within(ctx context.Context, timeout time.Duration, calls fu
 	return err
 }
 
-func (c *connection) ask(ctx context.Context, request []byte) (*reply, error) {
-	order, answer := binary.LittleEndian, &reply{board: c.board}
+func (c *connection) ask(ctx context.Context, request []byte) (*Reply, error) {
+	order, answer := binary.LittleEndian, &Reply{board: c.board}
 	c.lastID++
 	frame := order.AppendUint32(order.AppendUint32(make([]byte, 0, 8+len(request)), c.lastID), uint32(len(request)))
-	return answer, c.within(ctx, replyTimeout, func() error {
+	return answer, c.within(ctx, ReplyTimeout, func() error {
 		if _, err := c.socket.Write(append(frame, request...)); err != nil {
 			return err
 		}
@@ -87,9 +91,9 @@ func (c *connection) ask(ctx context.Context, request []byte) (*reply, error) {
 		}
 		rest := make([]byte, end)
 		_, err := io.ReadFull(c.socket, rest)
-		answer.kind, answer.scopeMs = order.Uint32(head[4:]), order.Uint32(head[20:])
-		answer.scope, answer.ticket, answer.body = order.Uint64(head[24:]), rest[:note], rest[body:]
-		answer.reason, answer.advice, _ = strings.Cut(string(rest[note:body]), "\n")
+		answer.Kind, answer.ScopeMs = order.Uint32(head[4:]), order.Uint32(head[20:])
+		answer.Scope, answer.Ticket, answer.Body = order.Uint64(head[24:]), rest[:note], rest[body:]
+		answer.Reason, answer.Advice, _ = strings.Cut(string(rest[note:body]), "\n")
 		return err
 	})
 }

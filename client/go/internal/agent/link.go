@@ -1,7 +1,8 @@
-package ringleader
+package agent
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,15 +10,15 @@ import (
 
 const (
 	connectionsMax = 32
-	replyTimeout   = time.Second
+	ReplyTimeout   = time.Second
 	leaveTimeout   = 300 * time.Millisecond // the shortest lease term
 	pauseMin       = 500 * time.Millisecond
 	pauseMax       = 16 * time.Second
 )
 
-// link is a pool of connections to one agent, which all caches of the process share. It backs off while the agent
+// Link is a pool of connections to one agent, which all caches of the process share. It backs off while the agent
 // fails.
-type link struct {
+type Link struct {
 	key          string
 	launcher     *launcher
 	users        int // guarded by linksMutex
@@ -32,24 +33,26 @@ type link struct {
 	board        *board
 	pid          int // of an agent that has greeted and not failed since
 	isConnecting bool
-	failure      *reply
+	failure      *Reply
 	pause        time.Duration
 	pausedUntil  time.Time
 }
 
 var (
 	linksMutex sync.Mutex
-	links      = map[string]*link{}
+	links      = map[string]*Link{}
 )
 
-// acquireLink gives each cluster its own link, because a named agent fails for all clusters but one.
-func acquireLink(starter *launcher, cluster string) *link {
+// AcquireLink gives each cluster its own link, because a named agent fails for all clusters but one.
+func AcquireLink(settings Settings, label string) *Link {
+	starter := newLauncher(settings, label)
+	cluster, _, _ := strings.Cut(label, "/")
 	key := cluster + "/" + starter.name
 	linksMutex.Lock()
 	defer linksMutex.Unlock()
 	shared := links[key]
 	if shared == nil {
-		shared = &link{key: key, launcher: starter, turns: make(chan struct{}, connectionsMax), pause: pauseMin}
+		shared = &Link{key: key, launcher: starter, turns: make(chan struct{}, connectionsMax), pause: pauseMin}
 		shared.lifetime, shared.end = context.WithCancel(context.Background())
 		links[key] = shared
 	}
@@ -57,7 +60,8 @@ func acquireLink(starter *launcher, cluster string) *link {
 	return shared
 }
 
-func (l *link) release() {
+// Release ends one use. The last one takes up to 0.3 s.
+func (l *Link) Release() {
 	linksMutex.Lock()
 	l.users--
 	isLast := l.users == 0
@@ -79,7 +83,7 @@ func (l *link) release() {
 }
 
 // leave lets the agent release its leases, because the end of this process may kill it.
-func (l *link) leave(known *board) {
+func (l *Link) leave(known *board) {
 	ctx, stop := context.WithTimeout(context.Background(), leaveTimeout)
 	defer stop()
 	if last, err := dial(ctx, l.launcher.name, known, leaveTimeout); err == nil {
@@ -88,7 +92,7 @@ func (l *link) leave(known *board) {
 	}
 }
 
-func (l *link) agentPID() int {
+func (l *Link) agentPID() int {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return l.pid
@@ -96,8 +100,8 @@ func (l *link) agentPID() int {
 
 // ask returns the agent's reply, unless the patience or the context ends first. The request then stays open, and
 // other reads avoid the agent until it has answered or failed. During a backoff, ask returns the same failed reply.
-func (l *link) ask(ctx context.Context, request []byte, patience time.Duration) *reply {
-	if len(request) > requestBytesMax {
+func (l *Link) ask(ctx context.Context, request []byte, patience time.Duration) *Reply {
+	if len(request) > RequestBytesMax {
 		return declined("too_large")
 	}
 	if l.overdue.Load() > 0 {
@@ -107,11 +111,11 @@ func (l *link) ask(ctx context.Context, request []byte, patience time.Duration) 
 	defer stop()
 	select {
 	case l.turns <- struct{}{}:
-		replies := make(chan *reply, 1)
+		replies := make(chan *Reply, 1)
 		go func() { replies <- l.exchange(request); <-l.turns }()
 		select {
 		case answer := <-replies:
-			if answer.kind == kindFailed {
+			if answer.Kind == KindFailed {
 				l.isUnreported.Store(false)
 			}
 			return answer
@@ -127,14 +131,14 @@ func (l *link) ask(ctx context.Context, request []byte, patience time.Duration) 
 	return declined("agent_slow")
 }
 
-func (l *link) exchange(request []byte) *reply {
+func (l *Link) exchange(request []byte) *Reply {
 	used, known, answer := l.take()
 	if answer != nil {
 		return answer
 	}
 	var err error
 	if used == nil {
-		used, err = dial(l.lifetime, l.launcher.name, known, replyTimeout)
+		used, err = dial(l.lifetime, l.launcher.name, known, ReplyTimeout)
 	}
 	if err == nil {
 		// After an error, the connection is closed, so no other request receives its reply.
@@ -149,15 +153,15 @@ func (l *link) exchange(request []byte) *reply {
 		return l.backOff(err.Error())
 	}
 	l.add(used)
-	if answer.kind == kindFailed {
-		return l.backOff(string(answer.body))
+	if answer.Kind == KindFailed {
+		return l.backOff(string(answer.Body))
 	}
 	l.pause = pauseMin
 	return answer
 }
 
 // take returns an idle connection, or the board for a new one, or a reply if the agent cannot be asked.
-func (l *link) take() (*connection, *board, *reply) {
+func (l *Link) take() (*connection, *board, *Reply) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.isUnreported.Load() || time.Now().Before(l.pausedUntil) {
@@ -175,8 +179,8 @@ func (l *link) take() (*connection, *board, *reply) {
 	return nil, nil, declined("starting")
 }
 
-// prepare starts the agent before the first read needs it.
-func (l *link) prepare() {
+// Prepare starts the agent before the first read needs it.
+func (l *Link) Prepare() {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.pid == 0 && time.Now().After(l.pausedUntil) {
@@ -187,7 +191,7 @@ func (l *link) prepare() {
 // The methods below need the mutex.
 
 // connect makes the first connection in the background, so that no read waits for the start.
-func (l *link) connect() {
+func (l *Link) connect() {
 	if l.isConnecting || l.lifetime.Err() != nil {
 		return
 	}
@@ -204,27 +208,27 @@ func (l *link) connect() {
 	}(l.board)
 }
 
-func (l *link) add(usable *connection) {
+func (l *Link) add(usable *connection) {
 	l.idle, l.board, l.pid = append(l.idle, usable), usable.board, usable.pid
 	if l.lifetime.Err() != nil {
 		l.disconnect()
 	}
 }
 
-func (l *link) disconnect() {
+func (l *Link) disconnect() {
 	for _, each := range l.idle {
 		each.close()
 	}
 	l.idle, l.pid = nil, 0
 }
 
-func (l *link) backOff(cause string) *reply {
+func (l *Link) backOff(cause string) *Reply {
 	if l.lifetime.Err() != nil { // Closing the last cache has caused the error.
 		return declined("canceled")
 	}
 	if now := time.Now(); !now.Before(l.pausedUntil) {
 		l.isUnreported.Store(true)
-		l.failure = &reply{kind: kindFailed, reason: "agent_failed", body: []byte(cause)}
+		l.failure = &Reply{Kind: KindFailed, Reason: "agent_failed", Body: []byte(cause)}
 		l.pausedUntil, l.pause = now.Add(l.pause), min(2*l.pause, pauseMax)
 	}
 	return l.failure

@@ -1,4 +1,4 @@
-package ringleader
+package agent
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 	"unsafe"
 	"weak"
 )
@@ -29,6 +30,8 @@ const (
 	hitSamples        = 28
 	sleepMinNs        = 50e6
 	sleepUncountedNs  = 1e9
+	wallJumpMinNs     = 50e6
+	clockOffsetsBytes = 128
 )
 
 const (
@@ -99,6 +102,8 @@ func (b *board) check(ticket []byte) (nowNs int64, holds bool) {
 	if len(ticket) <= 16 || len(ticket)%16 != 0 || order.Uint64(ticket) != b.id {
 		return 0, false
 	}
+	// The agent ends all tickets before it publishes another offset, so the offset is loaded first.
+	wallOffset := b.load(uint32(generationsOffset + 8*(len(b.hits)-hitCounters*counterBytes) + clockOffsetsBytes))
 	var rawEnd, bootEnd, lead int64 = math.MaxInt64, math.MaxInt64, math.MinInt64
 	for claim := ticket[16:]; len(claim) > 0; claim = claim[16:] {
 		slot, deadline := order.Uint32(claim), order.Uint32(claim[4:])
@@ -112,12 +117,14 @@ func (b *board) check(ticket []byte) (nowNs int64, holds bool) {
 		}
 		rawEnd, bootEnd, lead = min(rawEnd, raw), min(bootEnd, boot), max(lead, raw-boot)
 	}
-	rawNow := clockNs(clockMonotonicRaw)
-	nowNs = bootNs()
+	rawNow, nowNs, wallNow := holderClocks()
 	if lead-(rawNow-nowNs) > sleepMinNs {
 		bootEnd -= sleepUncountedNs
 	}
 	if rawNow >= rawEnd || nowNs >= bootEnd || nowNs >= int64(order.Uint64(ticket[8:])) {
+		return 0, false
+	}
+	if jump := wallNow - nowNs - wallOffset; wallOffset != 0 && max(jump, -jump) > wallJumpMinNs {
 		return 0, false
 	}
 	b.countHits(ticket[16:])
@@ -153,7 +160,33 @@ func (b *board) countHits(claims []byte) {
 	}
 }
 
-func bootNs() int64 {
+// clockReading is a reading of the two clocks that need a system call, just after one of the runtime's clocks.
+type clockReading struct {
+	at            time.Time
+	rawNs, bootNs int64
+}
+
+var latestReading atomic.Pointer[clockReading]
+
+// holderClocks returns the raw time, the boot time and the time of day. The first two may be slightly ahead, which only
+// ends a lease early. Within a millisecond of a reading, it derives them from the runtime's clocks, which are much
+// cheaper. The time of day then shows a sleep of the machine.
+func holderClocks() (rawNs, bootNs, wallNs int64) {
+	now, last := time.Now(), latestReading.Load()
+	wallNs = now.UnixNano()
+	if last != nil {
+		steady, wall := int64(now.Sub(last.at)), wallNs-last.at.UnixNano()
+		if most := max(steady, wall); min(steady, wall) >= 0 && most < int64(time.Millisecond) {
+			return last.rawNs + 2*most, last.bootNs + 2*most, wallNs // A slewed clock may be slow.
+		}
+	}
+	last = &clockReading{now, clockNs(clockMonotonicRaw), BootNs()}
+	latestReading.Store(last)
+	return last.rawNs, last.bootNs, wallNs
+}
+
+// BootNs returns the time of a clock that also runs while the machine sleeps.
+func BootNs() int64 {
 	return clockNs(clockBoottime)
 }
 

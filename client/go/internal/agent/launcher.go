@@ -1,4 +1,4 @@
-package ringleader
+package agent
 
 import (
 	"cmp"
@@ -19,6 +19,24 @@ import (
 
 const startTimeout = 30 * time.Second
 
+// Settings select and start an agent.
+type Settings struct {
+	Coordinators                 []string
+	BytesMax                     int64
+	Certificates, Agent, Program string
+}
+
+// Check checks the memory and the agent's name, and fills in the default memory.
+func (s *Settings) Check(bytesOption string) error {
+	if s.BytesMax = cmp.Or(s.BytesMax, 64<<20); s.BytesMax < 1<<20 || s.BytesMax > 1<<40 {
+		return fmt.Errorf("%s must be from 1 MiB to 1 TiB, not %d", bytesOption, s.BytesMax)
+	}
+	if len(s.Agent) > 64 {
+		return fmt.Errorf("the option Agent must be a name of at most 64 bytes, not %q", s.Agent)
+	}
+	return nil
+}
+
 // launcher starts the agent that all processes with the same user, cluster and settings share.
 type launcher struct {
 	name      string
@@ -29,7 +47,7 @@ type launcher struct {
 	nextStart time.Time
 }
 
-func newLauncher(options Options, label string) *launcher {
+func newLauncher(options Settings, label string) *launcher {
 	l := &launcher{name: options.Agent, program: options.Program}
 	if folder := os.Getenv("RINGLEADER_BIN"); folder != "" {
 		l.program = cmp.Or(l.program, filepath.Join(folder, "ringleader"))

@@ -1,4 +1,4 @@
-package ringleader
+package agent
 
 import (
 	"context"
