@@ -1,3 +1,5 @@
+export * from "./kv/index";
+
 export interface Options {
   /** Templates, serverless.yml files, Workbench models or CreateTable JSON, by their paths, which have no comma. */
   tables?: string | string[];

@@ -1,5 +1,7 @@
 const { childProcess, readline } = require("./builtins.js");
 const { cache } = require("./cache/index.js");
+const { connect } = require("./kv/client.js");
+const errors = require("./kv/errors.js");
 const { programPath } = require("./program.js");
 
 const ERROR_LENGTH_MAX = 8192;
@@ -71,4 +73,20 @@ async function start(options = {}) {
   return { ...addressesOf(printed), pid: Number(child.pid), stop };
 }
 
-module.exports = { cache, start };
+const { AccessDeniedError, ConditionFailedError, LostError, NotFoundError, RingleaderError } = errors;
+const { UnavailableError, UnknownOutcomeError, ValidationError } = errors;
+
+// An ES module can import only the names that are spelled out here.
+module.exports = {
+  AccessDeniedError,
+  ConditionFailedError,
+  LostError,
+  NotFoundError,
+  RingleaderError,
+  UnavailableError,
+  UnknownOutcomeError,
+  ValidationError,
+  cache,
+  connect,
+  start,
+};

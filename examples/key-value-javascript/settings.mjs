@@ -1,55 +1,23 @@
-// Puts, gets and watches a key, and takes a lock, with stubs that are generated from kv.proto at the start.
-// It uses one server of an open cluster. kv.proto says how to retry at another one.
-import { randomUUID } from "node:crypto";
-import { setTimeout } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
-import grpc from "@grpc/grpc-js";
-import loader from "@grpc/proto-loader";
+// Puts, gets and watches a key, and takes a lock. It calls the addresses of RING_COORDINATORS.
+import { connect } from "ringleader";
 
-const contract = fileURLToPath(new URL("../../proto/ringleader/kv/v1/kv.proto", import.meta.url));
-// Versions and the ids of holders have 64 bits, which a number cannot hold.
-const { KeyValue } = grpc.loadPackageDefinition(loader.loadSync(contract, { longs: String })).ringleader.kv.v1;
-const address = (process.env.RING_COORDINATORS || "127.0.0.1:7000").split(",")[0];
-const kv = new KeyValue(address, grpc.credentials.createInsecure(), { "grpc.enable_http_proxy": 0 });
-const call = (method, request) => promisify(kv[method]).call(kv, request, { deadline: Date.now() + 10_000 });
-const once = () => ({ id: randomUUID(), attempt: 1 });
+const kv = connect({ cache: true });
+const settings = await kv.bucket("settings");
+await settings.put("theme", "dark");
+console.log(`got ${(await settings.get("theme"))?.value}`);
 
-const bucket = "settings", key = "theme";
-await call("openBucket", { bucket });
-await call("put", { bucket, key, value: Buffer.from("dark"), call: once() });
-console.log(`got ${(await call("get", { bucket, key })).value}`);
-
-const watch = kv.watch({ bucket, key });
-for await (const { state } of watch) {
-  console.log(`watched ${state.value}`);
-  if (String(state.value) === "light") break;
-  await call("put", { bucket, key, value: Buffer.from("light"), call: once() });
+for await (const theme of settings.watch("theme")) {
+  console.log(`watched ${theme?.value}`);
+  if (String(theme?.value) === "light") break;
+  await settings.put("theme", "light");
 }
-watch.cancel();
 
-// The last message of Lock is an offer, and Renew accepts it. The lock is then held for `termMs` from the sending of
-// that Renew, so longer work must renew it after each third of the term.
-const termMs = 30_000;
-let last = {};
-while (!last.offer) {
-  try {
-    const request = { lock: { name: "nightly" }, client: "settings.mjs", termMs, place: last.place };
-    for await (const message of kv.lock(request)) last = { ...last, ...message };
-  } catch (error) {
-    // The server also ends a wait to find out whether its client is alive. The next call keeps the place.
-    if (error.code !== grpc.status.UNAVAILABLE) throw error;
-    await setTimeout(100);
-  }
-}
-const holding = last.offer;
-await call("renew", { holding, termMs });
+const lock = await kv.lock("nightly");
 try {
   // The commit fails if another client has taken the lock over.
-  const writes = [{ key: "report", value: Buffer.from("done") }];
-  await call("commit", { bucket, locks: [holding], writes, call: once() });
-  console.log(`locked with the token ${last.token}`);
+  await settings.transaction().ifHeld(lock).put("report", "done").commit();
+  console.log(`locked with the token ${lock.token}`);
 } finally {
-  await call("unlock", { holding, call: once() });
+  await lock.release();
 }
-kv.close();
+await kv.close();

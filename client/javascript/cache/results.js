@@ -50,9 +50,10 @@ class Results {
    * @param {import("./connection.js").Reply} reply
    * @param {Exchange} [exchange]
    */
-  keep(key, output, { body, ticket, board = {}, scope }, exchange) {
+  keep(key, output, reply, exchange) {
+    const { body } = reply;
     if (body.length > this.#bytesMax / 4) return "too_large";
-    const held = { bytes: ENTRY_BYTES + 2 * key.length + ticket.length };
+    const held = { bytes: 0 };
     let copy;
     try {
       copy = copierOf(output, held);
@@ -61,11 +62,22 @@ class Results {
     }
     const sent = exchange?.request.body.length;
     const bytes = held.bytes + (exchange ? EXCHANGE_BYTES + INPUT_BYTES_PER_BYTE * sent + body.length : 0);
-    if (bytes > this.#bytesMax / 4) return "too_large";
     // A part of a Buffer would keep all of it alive.
-    if (exchange) exchange = { ...exchange, body: new Uint8Array(body) };
-    const own = new Uint8Array(ticket);
-    this.#insert(scope + key, { exchange, copy, bytes, board, ticket: own, isUsed: false });
+    return this.keepCopier(key, copy, bytes, reply, exchange && { ...exchange, body: new Uint8Array(body) });
+  }
+
+  /**
+   * Does the same with a function that copies the output, which takes `bytes`.
+   * @param {string} key
+   * @param {() => any} copy
+   * @param {number} bytes
+   * @param {import("./connection.js").Reply} reply
+   * @param {Exchange} [exchange]
+   */
+  keepCopier(key, copy, bytes, { ticket, board = {}, scope }, exchange) {
+    bytes += ENTRY_BYTES + 2 * key.length + ticket.length;
+    if (bytes > this.#bytesMax / 4) return "too_large";
+    this.#insert(scope + key, { exchange, copy, bytes, board, ticket: new Uint8Array(ticket), isUsed: false });
   }
 
   /**

@@ -31,8 +31,8 @@ class Store {
   }
 
   /** @param {import("./settings.js").Settings} settings */
-  static of(settings) {
-    const key = JSON.stringify(settings);
+  static of(settings, purpose = "sdk") {
+    const key = purpose + JSON.stringify(settings);
     const store = stores.get(key) ?? new Store(settings);
     stores.set(key, store);
     return store;
@@ -41,6 +41,13 @@ class Store {
   /** The link, if all routes lead to one cluster. */
   get onlyLink() {
     return this.#links.size === 1 ? this.latest?.link : undefined;
+  }
+
+  /** @param {string} label Returns the link of a client of buckets, which has no routes. */
+  linkOf(label) {
+    const link = this.#links.get(label) ?? new Link(new Launcher(this.#settings, label));
+    this.#links.set(label, link);
+    return link;
   }
 
   acquire() {

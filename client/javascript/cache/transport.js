@@ -98,6 +98,29 @@ function labelQuestionOf(handler, { protocol, hostname, port, path, query, heade
   };
 }
 
+/**
+ * @param {any} handler
+ * @param {Record<string | symbol, Function>} overrides
+ */
+function wrapped(handler, overrides) {
+  return new Proxy(handler, {
+    get(plain, name) {
+      if (name === PLAIN) return plain;
+      if (Object.hasOwn(overrides, name)) return overrides[name];
+      return typeof plain[name] === "function" ? plain[name].bind(plain) : plain[name];
+    },
+  });
+}
+
+/** @param {any} handler Returns one that adds the header by which a gateway makes every read linearizable. */
+function labelling(handler) {
+  const handle = (/** @type {any} */ request, /** @type {any} */ options) => {
+    if (targetOf(request).startsWith("DynamoDB_")) request.headers[LABEL_HEADER] = "?";
+    return handler.handle(request, options);
+  };
+  return wrapped(handler, { handle });
+}
+
 /** It replaces the request handler in a client's configuration. Other clients may share the handler itself. */
 class Transport {
   /** It has acquired its store. */
@@ -120,6 +143,8 @@ class Transport {
   #settings;
   #counters;
   #plain;
+  /** @type {any} The client's present handler. */
+  #installed;
 
   /**
    * @param {any} config
@@ -138,17 +163,21 @@ class Transport {
       this.#release();
       return this.#plain.destroy?.();
     };
-    config.requestHandler = this.handler = new Proxy(this.#plain, {
-      get(plain, name) {
-        if (name === PLAIN) return plain;
-        if (name === "handle" || name === "destroy") return name === "handle" ? handle : destroy;
-        return typeof plain[name] === "function" ? plain[name].bind(plain) : plain[name];
-      },
+    this.#installed = this.handler = wrapped(this.#plain, { handle, destroy });
+    // A handler that the program installs later gets no hits, but its reads must stay linearizable.
+    const set = (/** @type {any} */ given) =>
+      (this.#installed = given?.handle && !given[PLAIN] ? labelling(given) : given);
+    Object.defineProperty(config, "requestHandler", {
+      get: () => this.#installed,
+      set,
+      enumerable: true,
+      configurable: true,
     });
   }
 
   close() {
-    if (this.#config.requestHandler === this.handler) this.#config.requestHandler = this.#plain;
+    const value = this.#installed?.[PLAIN] ?? this.#installed;
+    if (this.#isOpen) Object.defineProperty(this.#config, "requestHandler", { value, writable: true });
     this.#isOpen = false;
     this.#release();
   }

@@ -1,0 +1,176 @@
+// The servers of one client, and the retries. client/README.md has the rules that all languages share.
+const { crypto, os, path, performance, util } = require("../builtins.js");
+const { Attempt } = require("./attempt.js");
+const { Channel } = require("./channel.js");
+const errors = require("./errors.js");
+const { Security } = require("./security.js");
+const { milliseconds } = require("./values.js");
+const { keepingAlive, sleep, within } = require("./waiting.js");
+const { encode } = require("./wire.js");
+
+const { ConditionFailedError, RingleaderError, UnavailableError, UnknownOutcomeError, ValidationError } = errors;
+const ATTEMPT_MS = 3000;
+const SILENCE_MAX_MS = 5000;
+const REQUEST_BYTES_MAX = 5 << 20;
+// The cluster remembers a write's id for 5 minutes, so all attempts must arrive before that.
+const TIMEOUT_MAX_MS = 240_000;
+// A younger channel may still be in its handshake, which a slow server would never finish if each failure ended it.
+const REPLACE_AFTER_MS = 2000;
+const WRITES = new Set(["Put", "Delete", "Increment", "Touch", "Commit", "BatchWrite", "Keep", "Unlock"]);
+
+/** @type {(method: string, cause: any) => Error} */
+function unknownOutcome(method, cause) {
+  const message = `${method} may or may not have been applied; read the keys to find out. ${cause?.message ?? cause}`;
+  return new UnknownOutcomeError(message, { cause });
+}
+
+/** All calls go to one server until an attempt fails there. */
+class Connection {
+  isClosed = false;
+  /** @type {import("./cache.js").ClusterMark | undefined} Only a client with a cache has one. */
+  cluster;
+  /** @type {Set<{stop(): Promise<unknown> | void}>} Its watches, locks and kept keys. */
+  tasks = new Set();
+  /** @type {Channel[][]} By address. A server may limit the streams of one. */
+  #channels;
+  #turns;
+  #current;
+
+  /** @param {import("./index").ConnectOptions} options */
+  constructor({ addresses, timeoutMs = 10_000, certificates, credentials, name }) {
+    const given = addresses ?? (process.env.RING_COORDINATORS || "127.0.0.1:7000");
+    this.addresses = typeof given === "string" ? given.split(",").map((part) => part.trim()) : [...given];
+    const isAddress = (/** @type {string} */ text) => Number(/^[^\s,/]+:(\d{1,5})$/.exec(text)?.[1]) < 65536;
+    if (this.addresses.length === 0 || !this.addresses.every(isAddress)) {
+      throw new ValidationError(`addresses must be gRPC addresses of the form host:port, not ${util.inspect(given)}`);
+    }
+    this.timeoutMs = milliseconds("timeoutMs", timeoutMs, 1, TIMEOUT_MAX_MS);
+    this.name = name || `${path.basename(process.argv[1] ?? "node")}@${os.hostname()}`;
+    const folder = certificates || process.env.RING_CERTIFICATES;
+    if (credentials && !folder) {
+      throw new ValidationError("credentials are sent only over TLS; pass certificates too, or set RING_CERTIFICATES");
+    }
+    this.security = folder ? new Security(folder, credentials) : undefined;
+    this.#channels = this.addresses.map(() => []);
+    this.#turns = this.addresses.map(() => 0);
+    this.#current = crypto.randomInt(this.addresses.length);
+    /** Those of the latest attempt. */
+    this.keys = ["", "", ""];
+  }
+
+  /** The addresses, beginning with the one in use. */
+  get preferred() {
+    return this.addresses.map((_, index) => this.addresses[(index + this.#current) % this.addresses.length]);
+  }
+
+  choose() {
+    const [current, channels] = [this.#current, this.#channels[this.#current]];
+    let chosen = channels.find((channel) => channel.hasRoom);
+    if (!chosen) {
+      chosen = new Channel(this.addresses[current], this.#turns[current], this.security?.certificates());
+      this.#channels[current] = [...channels.filter((channel) => !channel.isRetired), chosen];
+    }
+    return chosen;
+  }
+
+  /**
+   * Directs the next attempt elsewhere. Attempts that fail together count once.
+   * @param {Channel} channel
+   * @param {string} code
+   */
+  avoid(channel, code) {
+    if (!this.#channels[this.#current].includes(channel)) return;
+    // Behind a load balancer or a name with several addresses, only a new connection reaches another server.
+    const isBusy = code === "RESOURCE_EXHAUSTED" || code === "ABORTED";
+    if (channel.isRetired || (!isBusy && performance.now() - channel.openedAt > REPLACE_AFTER_MS)) {
+      this.#turns[this.#current]++;
+      for (const each of this.#channels[this.#current].splice(0)) each.retire();
+    }
+    this.#current = (this.#current + 1) % this.addresses.length;
+  }
+
+  retire() {
+    for (const channel of this.#channels.flatMap((channels) => channels.splice(0))) channel.retire();
+  }
+
+  /** @param {number} failures Returns the backoff after that many in a row. The first round has none. */
+  pauseMs(failures) {
+    const rounds = Math.floor(failures / this.addresses.length);
+    return rounds && (0.5 + Math.random() / 2) * Math.min(10 * 2 ** Math.min(rounds, 6), 500);
+  }
+
+  checkOpen() {
+    if (this.isClosed) throw new RingleaderError("the client is closed");
+  }
+
+  /**
+   * Makes one attempt.
+   * @param {string} method
+   * @param {object} request
+   * @param {import("./attempt.js").Limits} limits
+   */
+  async send(method, request, limits) {
+    const bytes = encode(`${method}Request`, request);
+    if (bytes.length > REQUEST_BYTES_MAX) {
+      throw new ValidationError(`a request has up to 5 MiB, and this one has ${bytes.length} bytes`);
+    }
+    const keys = this.security ? await within(this.security.keys(), limits.silenceMs, limits.signal) : this.keys;
+    if (!keys) throw new UnavailableError("the provider of the credentials has not answered in time");
+    return new Attempt(this, method, bytes, (this.keys = keys), limits).run();
+  }
+
+  /**
+   * Makes one attempt of a stream, which ends with UnavailableError after silence or the abort.
+   * @type {(method: string, request: object, signal: AbortSignal, onMessage: (message: any) => unknown) => Promise<any>}
+   */
+  stream = (method, request, signal, onMessage) =>
+    this.send(method, request, { silenceMs: SILENCE_MAX_MS, limitMs: Infinity, signal, onMessage });
+
+  /**
+   * Makes a call of the program.
+   * @param {string} method
+   * @param {object} request
+   * @param {AbortSignal} [signal]
+   */
+  async call(method, request, signal) {
+    this.checkOpen();
+    signal?.throwIfAborted();
+    return keepingAlive(this.retry(method, request, this.timeoutMs, ATTEMPT_MS, signal));
+  }
+
+  /**
+   * Repeats a request until it has a definite answer.
+   * @param {string} method
+   * @param {object} request
+   * @param {number} timeoutMs
+   * @param {AbortSignal} [signal]
+   */
+  async retry(method, request, timeoutMs, silenceMs = ATTEMPT_MS, signal = undefined) {
+    const id = WRITES.has(method) ? crypto.randomUUID() : undefined;
+    const deadline = performance.now() + timeoutMs;
+    for (let attempt = 1, limitMs = timeoutMs; ; attempt++) {
+      try {
+        return await this.send(method, id ? { ...request, call: { id, attempt } } : request, {
+          silenceMs,
+          limitMs,
+          signal,
+        });
+      } catch (caught) {
+        let error = /** @type {Error} */ (caught);
+        if (error instanceof ConditionFailedError || error instanceof ValidationError) throw error;
+        const isUnavailable = error instanceof UnavailableError;
+        if (isUnavailable) {
+          const mayContinue = await sleep(Math.min(this.pauseMs(attempt), deadline - performance.now()), signal);
+          if (mayContinue && (limitMs = deadline - performance.now()) > 0) continue;
+          const late = `No server has answered within ${timeoutMs} ms. The last attempt went to ${error.message}`;
+          error = mayContinue ? new UnavailableError(late) : signal?.reason;
+        }
+        // A refusal says nothing about the earlier attempts, and an unexpected status nothing about this one.
+        const isUnknown = attempt > 1 || isUnavailable || error.constructor === RingleaderError;
+        throw id && isUnknown ? unknownOutcome(method, error) : error;
+      }
+    }
+  }
+}
+
+module.exports = { ATTEMPT_MS, Connection, unknownOutcome };

@@ -1,0 +1,199 @@
+// Watches. Each stream is folded into the newest state at once, so a slow program never has a backlog.
+const { util } = require("../builtins.js");
+const { UnavailableError } = require("./errors.js");
+const { entryOf, optionsOf, pairsOf, refuseOthers } = require("./values.js");
+const { keepingAlive, notify, sleep } = require("./waiting.js");
+
+/**
+ * @typedef {object} Folder
+ * @property {(message: any) => boolean} apply Returns whether the state is complete after the message.
+ * @property {() => {value: any} | undefined} take Returns the newest state, unless it equals the last one.
+ */
+
+/**
+ * Follows a stream whose messages each have a whole state, apart from heartbeats.
+ * @param {(state: any) => unknown} convert
+ * @returns {Folder}
+ */
+function wholeStates(convert) {
+  /** @type {any[]} */
+  let [newest, delivered] = [];
+  return {
+    apply({ state }) {
+      newest = state ?? newest;
+      return Boolean(state);
+    },
+    take() {
+      if (util.isDeepStrictEqual(newest, delivered)) return undefined;
+      delivered = newest;
+      return { value: convert({ ...newest, value: Buffer.from(newest.value ?? "") }) };
+    },
+  };
+}
+
+/** @returns {Folder} */
+function prefixStates() {
+  /** @type {Map<string, Buffer>} */
+  const newest = new Map();
+  /** @type {Map<string, Buffer> | undefined} */
+  let delivered;
+  /** @type {Map<string, Buffer | undefined>} The changes of a state that is not complete yet. */
+  let partial = new Map();
+  /** @type {Set<string>} The keys in which the newest and the delivered state differ. */
+  let changed = new Set();
+  let hasState = false;
+  return {
+    apply(message) {
+      if (message.reset) partial = new Map([...newest.keys()].map((key) => [key, undefined]));
+      for (const [key, value] of pairsOf(message)) partial.set(key, value);
+      for (const key of message.deleted ?? []) partial.set(key, undefined);
+      if (message.more) return false;
+      for (const [key, value] of partial) {
+        if (value) newest.set(key, value);
+        else newest.delete(key);
+        changed[util.isDeepStrictEqual(value, delivered?.get(key)) ? "delete" : "add"](key);
+      }
+      [partial, hasState] = [new Map(), true];
+      return true;
+    },
+    take() {
+      if (!hasState || (delivered && changed.size === 0)) return undefined;
+      const value = { values: (delivered = new Map(newest)), changed };
+      changed = new Set();
+      return { value };
+    },
+  };
+}
+
+/** Keeps a stream open at some server. */
+class Follower {
+  isCurrent = false;
+  /** @type {unknown} A permanent one. */
+  error;
+  /** @type {(() => void)[]} */
+  wakers = [];
+  #stopped = new AbortController();
+  signal = this.#stopped.signal;
+  #isCutOff = false;
+  #onStatus;
+
+  /** @param {import("./index").WatchOptions["onStatus"]} onStatus */
+  constructor(onStatus) {
+    this.#onStatus = onStatus;
+  }
+
+  stop() {
+    this.#stopped.abort();
+    this.isCurrent = false;
+    this.wake();
+  }
+
+  wake() {
+    for (const wake of this.wakers.splice(0)) wake();
+  }
+
+  /**
+   * @param {import("./connection.js").Connection} connection
+   * @param {string} method
+   * @param {object} request
+   * @param {Folder} folder
+   */
+  async follow(connection, method, request, folder) {
+    let failures = 0;
+    const take = (/** @type {any} */ message) => {
+      if (!folder.apply(message)) return;
+      failures = 0;
+      this.#report(undefined);
+      this.wake();
+    };
+    connection.tasks.add(this);
+    while (!this.error && (await sleep(connection.pauseMs(failures), this.signal))) {
+      await connection.stream(method, { ...request, heartbeats: true }, this.signal, take).catch((error) => {
+        failures++;
+        if (!(error instanceof UnavailableError)) this.error = error;
+        // The search for a first server is not an outage until all have failed.
+        else if (!this.signal.aborted && (this.isCurrent || connection.pauseMs(failures))) this.#report(error);
+      });
+    }
+    connection.tasks.delete(this);
+    this.isCurrent = false;
+    this.wake();
+  }
+
+  /** @param {Error | undefined} error */
+  #report(error) {
+    this.isCurrent = !error;
+    if (this.#isCutOff !== this.isCurrent) return;
+    this.#isCutOff = !this.isCurrent;
+    notify(this.#onStatus, error);
+  }
+}
+
+/** A watch that nothing refers to ends. */
+const collected = new FinalizationRegistry((/** @type {Follower} */ follower) => follower.stop());
+
+class Watch {
+  #follower;
+  #folder;
+  #signal;
+
+  /**
+   * @param {import("./connection.js").Connection} connection
+   * @param {string} method
+   * @param {object} request
+   * @param {Folder} folder
+   * @param {import("./index").WatchOptions} options
+   */
+  constructor(connection, method, request, folder, options = {}) {
+    const { signal, onStatus, ...others } = optionsOf(options);
+    refuseOthers(others);
+    connection.checkOpen();
+    const follower = new Follower(onStatus);
+    this.#follower = follower;
+    this.#folder = folder;
+    this.#signal = signal;
+    signal?.addEventListener("abort", follower.stop.bind(follower), { signal: follower.signal });
+    if (signal?.aborted) follower.stop();
+    collected.register(this, follower);
+    void follower.follow(connection, method, request, folder);
+  }
+
+  isCurrent() {
+    return this.#follower.isCurrent;
+  }
+
+  close() {
+    this.#follower.stop();
+  }
+
+  /** @returns {Promise<IteratorResult<any, undefined>>} */
+  async next() {
+    const follower = this.#follower;
+    while (!follower.signal.aborted) {
+      const state = this.#folder.take();
+      if (state) return { done: false, ...state };
+      if (follower.error) throw follower.error;
+      await keepingAlive(new Promise((resolve) => follower.wakers.push(() => resolve(undefined))));
+    }
+    this.#signal?.throwIfAborted();
+    return { done: true, value: undefined };
+  }
+
+  async return() {
+    this.close();
+    return { done: true, value: undefined };
+  }
+
+  [Symbol.asyncIterator]() {
+    return this;
+  }
+
+  async [Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose")]() {
+    this.close();
+  }
+}
+
+const keyStates = () => wholeStates(entryOf);
+const holderStates = () => wholeStates(({ token, value }) => (token ? { token, value } : undefined));
+
+module.exports = { Watch, holderStates, keyStates, prefixStates };
