@@ -49,12 +49,15 @@ class ModuleTest(unittest.TestCase):
 
     def test_vet(self) -> None:
         # With -race, it uses the packages that were compiled for the tests.
-        for folder in (SOURCES / "kv", HERE / "go", EXAMPLE):
+        for folder in (SOURCES / "kv", SOURCES / "ringleadertest", HERE / "go", EXAMPLE):
             go("vet", "-race", "./...", folder=folder)
 
     def test_the_cache_does_not_link_grpc(self) -> None:
         self.assertNotIn("google.golang.org", go("list", "-deps", ".", folder=SOURCES))
         self.assertIn("google.golang.org/grpc", go("list", "-deps", "./kv", folder=SOURCES))
+
+    def test_buckets_do_not_link_the_client_of_the_sdk(self) -> None:
+        self.assertNotIn("service/dynamodb\n", go("list", "-deps", "./kv", folder=SOURCES))
 
     def test_the_stubs_match_the_contract(self) -> None:
         fresh = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -75,7 +78,7 @@ class ServersTest(unittest.TestCase):
                                       PATH=f"{BIN}:{os.environ['PATH']}", **variables))
 
     def test_one_process(self) -> None:
-        self.check("^Test(Calls|Fencing)", variables_of(self.enterContext(OneProcess())))
+        self.check("^Test(Calls|Fencing|Start)", variables_of(self.enterContext(OneProcess())))
 
     def test_a_secured_cluster_at_a_coordinator_a_gateway_and_the_balancer(self) -> None:
         cluster = self.enterContext(Cluster(nodes=1, partitions=2, replicas=1, secure=True))

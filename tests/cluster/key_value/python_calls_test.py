@@ -34,22 +34,6 @@ class BucketTest(CallsTest):
         self.assertRaises(ValidationError, kv.bucket("hashed").watch_prefix("").next, WAIT_S)
         self.assertRaises(ringleader.NotFoundError, kv.bucket, "missing", must_exist=True)
 
-    def test_values_and_conditions(self):
-        for bucket in (self.bucket, kv.bucket("hashed")):
-            self.assertIsNone(bucket.get("ключ"))
-            bucket.put("ключ", "é", if_absent=True)
-            first = bucket.get("ключ")
-            self.assertEqual(first.value, "é".encode())
-            self.assertRaises(ConditionFailedError, bucket.put, "ключ", "x", if_absent=True)
-            bucket.put("ключ", b"", if_version=first.version)
-            self.assertRaises(ConditionFailedError, bucket.put, "ключ", "x", if_version=first.version)
-            self.assertRaises(ConditionFailedError, bucket.delete, "ключ", if_version=first.version)
-            second = bucket.get("ключ")
-            self.assertEqual(second.value, b"")
-            bucket.delete("ключ", if_version=second.version)
-            bucket.delete("ключ")
-            self.assertIsNone(bucket.get("ключ"))
-
     def test_counters_and_lifetimes(self):
         bucket = self.bucket
         self.assertEqual([bucket.increment("n", by) for by in (5, 0, -7)] + [bucket.increment("n")], [5, 5, -2, -1])
@@ -64,28 +48,6 @@ class BucketTest(CallsTest):
         self.assertRaises(ConditionFailedError, bucket.touch, "put", 60)
         self.assertRaises(ValidationError, bucket.increment, "lasting")
 
-    def test_a_transaction_applies_all_or_nothing(self):
-        bucket = self.bucket
-        bucket.batch_write({"a": "1", "b": "2"})
-        version = bucket.get("a").version
-        for failing in (bucket.transaction().if_absent("a"), bucket.transaction().if_present("c"),
-                        bucket.transaction().if_version("a", version + 1)):
-            self.assertRaises(ConditionFailedError, failing.put("d", "4").commit)
-        bucket.transaction().if_version("a", version).if_present("b").if_absent("c").delete("b").put("c", "3").commit()
-        self.assertEqual(bucket.entries(), {"a": b"1", "c": b"3"})
-
-    def test_batches_and_prefixes_beyond_one_message(self):
-        for bucket in (self.bucket, kv.bucket("hashed")):
-            large = {f"large/{number:02}": bytes([number]) * 400_000 for number in range(12)}
-            bucket.batch_write({**large, "other": "v"})
-            found = bucket.batch_get([*large, "missing"])
-            self.assertTrue([each and each.value for each in found] == [*large.values(), None])
-            self.assertTrue(bucket.entries("large/") == large)
-            self.assertEqual(sorted(bucket.list("large/")), list(large))
-            bucket.batch_write(deletes=["large/00"])
-            self.assertEqual(bucket.delete_prefix("large/"), 11)
-            self.assertEqual(list(bucket.list()), ["other"])
-
     def test_bad_input_is_refused(self):
         bucket, many = self.bucket, [str(number) for number in range(101)]
         calls = [lambda: bucket.get(""), lambda: bucket.put("k" * 1025, "v"), lambda: bucket.put("k", bytes(400_001)),
@@ -96,7 +58,8 @@ class BucketTest(CallsTest):
                  lambda: kv.lock("l", wait=-1), lambda: ringleader.connect("http://localhost:7000"),
                  lambda: ringleader.connect([]), lambda: ringleader.connect(timeout=301),
                  lambda: ringleader.connect(credentials=ringleader.Credentials("id", "secret")),
-                 lambda: ringleader.connect(certificates="missing")]
+                 lambda: ringleader.connect(certificates="missing"),
+                 lambda: ringleader.connect(cache=True, cache_bytes=1)]
         for number, call in enumerate(calls):
             with self.subTest(number):
                 self.assertRaises(ValidationError, call)
@@ -157,14 +120,6 @@ class KeepTest(CallsTest):
             self.assertFalse(kept.wait_lost(6))
             self.assertEqual(self.bucket.get("k").value, b"v")
         self.assertIsNone(self.bucket.get("k"))
-
-    def test_the_write_of_another_client_ends_it_and_stays(self):
-        losses = []
-        with self.assertRaises(LostError), self.bucket.keep("k", "v", term=3, on_lost=losses.append) as kept:
-            self.bucket.put("k", "other")
-            until(lambda: losses)
-            self.assertFalse(kept.is_held())
-        self.assertEqual(self.bucket.get("k").value, b"other")
 
     def test_a_key_goes_after_the_end_of_its_owner(self):
         program = """
@@ -299,6 +254,25 @@ class AsyncioTest(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(threads, [threading.current_thread()])
         with self.assertRaises(LostError):
             await kept.release()
+
+    async def test_a_coroutine_learns_of_a_loss(self):
+        losses = asyncio.Queue()
+        await self.bucket.keep("k", "v", term=3, on_lost=losses.put)
+        await self.bucket.put("k", "other")
+        self.assertIsInstance(await asyncio.wait_for(losses.get(), WAIT_S), LostError)
+
+    async def test_a_loop_of_hits_lets_a_writer_run_and_sees_its_write(self):
+        client = ringleader.aio.connect(server.printed["gRPC"], timeout=WAIT_S, cache=True)
+        await self.enterAsyncContext(client)
+        bucket = await client.bucket(self.bucket.name)
+        for key, read in (("a", bucket.get), ("b", bucket.entries)):
+            hits = client.cache_statistics().hits
+            while client.cache_statistics().hits == hits:
+                self.assertFalse(await read(key))
+            writer = asyncio.create_task(self.bucket.put(key, "v"))
+            while not writer.done():
+                await read(key)
+            self.assertTrue(await read(key))
 
     async def test_a_cancelled_waiter_does_not_take_the_lock(self):
         async with self.kv.lock("async", value="first", term=3600) as first:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from cluster import ROOT, await_true
+from cluster import BIN, ROOT, await_true
 from suite import install_requirements
 
 HERE = Path(__file__).resolve().parent
@@ -20,7 +20,7 @@ PACKAGE = Path(ROOT, "client/python")
 REQUIREMENTS = os.environ.get("RING_TEST_GRPC") or install_requirements(HERE / "python-client.txt")
 sys.path[:0] = [str(PACKAGE), REQUIREMENTS]
 
-os.environ.update(PYTHONPATH=f"{PACKAGE}:{REQUIREMENTS}", PYTHONDONTWRITEBYTECODE="1")
+os.environ.update(PYTHONPATH=f"{PACKAGE}:{REQUIREMENTS}", PYTHONDONTWRITEBYTECODE="1", RINGLEADER_BIN=BIN)
 os.environ.pop("RING_CERTIFICATES", None)
 
 

@@ -17,7 +17,7 @@ from one_process import OneProcess
 
 APPLICATION = """
 import os, ringleader
-kv = ringleader.connect(timeout=120)
+kv = ringleader.connect(timeout=120, cache=True)
 bucket = kv.bucket("web")
 watch, lock, kept = bucket.watch("visits"), kv.lock("master", term=60), bucket.keep("master", "up", term=60)
 
@@ -25,6 +25,9 @@ def application(environ, start_response):
     with kv.lock("request"):
         visits = bucket.increment("visits")
     seen = next(state for state in bucket.watch("visits") if state and int(state.value) == visits)
+    hits = kv.cache_statistics().hits
+    while kv.cache_statistics().hits == hits:
+        assert int(bucket.get("visits").value) == visits
     start_response("200 OK", [])
     return [f"{os.getpid()} {int(seen.value)} {lock.is_held()} {bucket.get('master') is not None}".encode()]
 """
@@ -39,6 +42,13 @@ class InstalledTest(unittest.TestCase):
         cls.call(sys.executable, "-m", "pip", "install", "--no-build-isolation", "--no-index", "--no-deps",
                  "--target", "site", "./source")
         shutil.rmtree(cls.folder / "source")
+        shutil.copytree(PACKAGE, cls.folder / "clone/client/python",
+                        ignore=shutil.ignore_patterns("build", "*.egg-info"))
+        for words in (["init"], ["add", "."],
+                      ["-c", "user.name=t", "-c", "user.email=t@invalid", "commit", "-m."]):
+            cls.call("git", "-C", "clone", *words)
+        cls.call(sys.executable, "-m", "pip", "install", "--no-build-isolation", "--no-index", "--no-deps",
+                 "--target", "from-git", f"git+{(cls.folder / 'clone').as_uri()}#subdirectory=client/python")
 
     @classmethod
     def call(cls, *words, **variables):
@@ -83,8 +93,9 @@ class InstalledTest(unittest.TestCase):
         endpoint = ("import boto3, functools, os\n"
                     "boto3.client = functools.partial(boto3.client, endpoint_url=os.environ['AWS_ENDPOINT_URL'])")
         (self.folder / "manual.py").write_text("\n".join([endpoint, *blocks, "print(ringleader.__file__)"]))
-        printed = self.call(sys.executable, "manual.py", **self.start_server())
-        self.assertEqual(printed.splitlines()[-1], f"{self.folder}/site/ringleader/__init__.py")
+        for site in ("site", "from-git"):
+            printed = self.call(sys.executable, "manual.py", PYTHONPATH=f"{site}:{REQUIREMENTS}", **self.start_server())
+            self.assertEqual(printed.splitlines()[-1], f"{self.folder}/{site}/ringleader/__init__.py")
 
     def test_the_put_and_the_get_of_the_readme_run(self):
         (program,) = re.findall(r"^```python\n(import ringleader\n.*?)^```", Path(ROOT, "README.md").read_text(),
@@ -93,11 +104,18 @@ class InstalledTest(unittest.TestCase):
         self.assertEqual(self.call(sys.executable, "-c", program), "b'dark'\n")
 
     def test_workers_of_gunicorn_use_the_client_of_their_master(self):
+        self.check_gunicorn("sync")
+
+    def test_gevent_workers_do_so_although_they_patch_after_the_fork(self):
+        self.check_gunicorn("gevent")
+
+    def check_gunicorn(self, kind):
         (self.folder / "web.py").write_text(APPLICATION)
         variables = self.start_server()
         listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         words = [sys.executable, "-m", "gunicorn", "--preload", "--workers=2", "--max-requests=2",
-                 "--log-level=warning", f"--timeout={WAIT_S}", f"--bind=fd://{listener.fileno()}", "web"]
+                 f"--worker-class={kind}", "--log-level=warning",
+                 f"--timeout={WAIT_S}", f"--bind=fd://{listener.fileno()}", "web"]
         master = self.enterContext(subprocess.Popen(words, cwd=self.folder, pass_fds=[listener.fileno()],
                                                     env={**self.environment, **variables, "HOME": str(self.folder)}))
         self.addCleanup(master.terminate)
@@ -107,7 +125,7 @@ class InstalledTest(unittest.TestCase):
                 worker, *answer = response.read().decode().split()
             self.assertEqual(answer, [str(number), "False", "True"])
             workers.add(worker)
-        self.assertGreaterEqual(len(workers), 6)
+        self.assertGreaterEqual(len(workers), 6 if kind == "sync" else 1)
 
         def is_held():
             return "holder" in self.server.call("GetItem", TableName="ringleader-locks", ConsistentRead=True,

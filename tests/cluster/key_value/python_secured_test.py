@@ -3,26 +3,15 @@
 import json
 import os
 import unittest
-from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from unittest import mock
 
 from python_client import WAIT_S, state_where, until
 
-import grpc
 import ringleader
 from cluster import Cluster
 from gateway_process import Gateway
 from grpc_balancer import start_balancer
 from ringleader import AccessDeniedError, Credentials
-
-
-class Recorder(grpc.GenericRpcHandler):
-    def __init__(self):
-        self.calls = []
-
-    def service(self, details):
-        self.calls.append(dict(details.invocation_metadata))
 
 
 class SecuredTest(unittest.TestCase):
@@ -95,15 +84,3 @@ class SecuredTest(unittest.TestCase):
             return call()
         except AccessDeniedError:
             return False
-
-    def test_a_server_with_the_certificate_of_a_node_gets_no_call(self):
-        for role, error, timeout in (("node", "No server", 3), ("gateway", "does not serve", WAIT_S)):
-            recorder, identity = Recorder(), Path(self.cluster.secrets, role, "identity.pem").read_bytes()
-            server = grpc.server(ThreadPoolExecutor(), [recorder])
-            port = server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([(identity, identity)]))
-            server.start()
-            self.addCleanup(server.stop, 0)
-            kv = self.connect(f"127.0.0.1:{port}", timeout=timeout)
-            self.assertRaisesRegex(ringleader.Error, error, kv.bucket, "b")
-            self.assertEqual({call["ringleader-secret-access-key"] for call in recorder.calls},
-                             set() if role == "node" else {self.root.secret_access_key})

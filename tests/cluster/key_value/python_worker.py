@@ -36,7 +36,7 @@ def start(work: Callable[..., None], *arguments: object) -> threading.Thread:
 
 class Worker:
     def __init__(self, addresses: str, number: str) -> None:
-        self.id, self.stopped, self.kv = number, threading.Event(), ringleader.connect(addresses)
+        self.id, self.stopped, self.kv = number, threading.Event(), ringleader.connect(addresses, cache=True)
         while not hasattr(self, "ordered"):
             with contextlib.suppress(UnavailableError):
                 self.hashed, self.ordered = self.kv.bucket("checked"), self.kv.bucket("ordered", ordered=True)
@@ -78,6 +78,8 @@ class Worker:
     def read_pair(self) -> None:
         began = now()
         self.record_pair("e", self.ordered.entries("pair/"), began)
+        began = now()
+        self.record("e", int((self.ordered.get("pair/z") or (b"0",))[0]), began)
 
     def hold(self) -> None:
         """Writes once more after a loss, as a holder does that was paused before its write."""
@@ -119,14 +121,14 @@ def main() -> None:
     start(worker.watch_counter, "k", 0.3)
     start(worker.watch_counter, "q", 0)
     start(worker.watch_pair)
-    pauses_max_s = {worker.compare_and_set: 2, worker.increment: 3, worker.write_pair: 4, worker.read_pair: 1,
+    pauses_max_s = {worker.compare_and_set: 2, worker.increment: 3, worker.write_pair: 4, worker.read_pair: 0.2,
                     worker.hold: 0.2}
     loops = [start(worker.repeat, *step) for step in pauses_max_s.items()]
     sys.stdin.read()
     worker.stopped.set()
     for loop in loops:
         loop.join()
-    os.write(1, b"idle\n")
+    os.write(1, f"idle {worker.id} {worker.kv.cache_statistics().hits}\n".encode())
     threading.Event().wait()
 
 

@@ -1,6 +1,7 @@
-"""Protects the examples that use kv.proto through generated stubs, in JavaScript and Java."""
+"""Protects the examples of a lock and a watch: with the npm package, and with generated stubs in Java."""
 
 import os
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -9,7 +10,6 @@ from pathlib import Path
 
 from cluster import BIN, ROOT, await_true
 from one_process import OneProcess
-from suite import install_packages
 from toolchains import LIST_LIBRARIES, java, maven
 
 WAIT_S = 120
@@ -41,8 +41,11 @@ class StubsTest(unittest.TestCase):
         self.assertNotIn("holder", lock["Item"])
 
     def test_javascript(self):
-        install_packages(f"{ROOT}/examples/key-value-javascript")
-        self.check("node", "examples/key-value-javascript/settings.mjs")
+        project = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (project / "node_modules").mkdir()
+        (project / "node_modules/ringleader").symlink_to(f"{ROOT}/client/javascript")
+        self.check("env", f"RINGLEADER_BIN={BIN}", "node",
+                   shutil.copy(f"{ROOT}/examples/key-value-javascript/settings.mjs", project))
 
     def test_java(self):
         folder = Path(ROOT, "examples/key-value-java")

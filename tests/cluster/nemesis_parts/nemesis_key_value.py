@@ -1,15 +1,20 @@
 """Queued locks, watches, counters and prefixes under the nemesis, with the simulator's workers and checks.
 
-Three workers run beside each process of clients, and share its faults. One uses the C++ library with stepping clocks.
-The others use the packages of Python and Go, through the gateways in the coordinators. All use the same lock and keys.
-The faults aim at the lock's holder. A worker that is killed while it waits stays in the lock's queue.
+Four workers run beside each process of clients, and share its faults. One uses the C++ library with stepping clocks.
+The others use the packages of Python, Go and JavaScript with the cache, through the gateways in the coordinators. All
+use the same lock and keys. The faults aim at the lock's holder. A worker that is killed while it waits stays in the
+lock's queue.
 """
 
 import collections
+import contextlib
 import functools
+import os
 import re
 import subprocess
 import sys
+import threading
+import time
 from pathlib import Path
 
 from cluster import BIN, ROOT, await_true
@@ -29,6 +34,7 @@ def prepare_workers() -> dict[str, list[str]]:
     go("build", "-o", OUTPUT / "key-value-worker", folder=SOURCES / "go")
     path = f"{ROOT}/client/python:{install_requirements(SOURCES / 'python-client.txt')}"
     return {"C++": [WORKER, "run"], "Go": [str(OUTPUT / "key-value-worker")],
+            "JavaScript": ["node", str(SOURCES / "javascript/worker.mjs")],
             "Python": ["env", f"PYTHONPATH={path}", sys.executable, "-B", str(SOURCES / "python_worker.py")]}
 
 
@@ -40,9 +46,28 @@ class KeyValueLoad:
         self.files: list[Path] = []  # by the id of the worker
         self.languages: list[str] = []  # likewise
         self.workers: dict[str, dict[int, subprocess.Popen[bytes]]] = {}  # those that run, by their process of clients
+        self.offset_file, self.has_ended = Path(cluster.directory, "raw-clock-offset"), threading.Event()
+        self.write_offset()
+        (writer := threading.Thread(target=self.keep_offset, daemon=True)).start()
+        cluster.beneath.callback(writer.join)
+        cluster.beneath.callback(self.has_ended.set)
         for name in CLIENT_PROCESSES:
             self.start(name)
             cluster.beneath.callback(self.kill, name)
+
+    def write_offset(self) -> None:
+        """Node cannot read the raw clock, so its worker adds this offset to the monotonic one."""
+        took_ns = 10 ** 9
+        while took_ns > 100_000:
+            before_ns, raw_ns = time.monotonic_ns(), time.clock_gettime_ns(time.CLOCK_MONOTONIC_RAW)
+            took_ns = time.monotonic_ns() - before_ns
+        self.offset_file.with_suffix(".new").write_text(str(raw_ns - before_ns))
+        self.offset_file.with_suffix(".new").replace(self.offset_file)
+
+    def keep_offset(self) -> None:
+        while not self.has_ended.wait(0.5):
+            with contextlib.suppress(FileNotFoundError):
+                self.write_offset()
 
     def start(self, name: str) -> None:
         self.workers[name] = {}
@@ -52,7 +77,9 @@ class KeyValueLoad:
             self.languages.append(language)
             with self.files[-1].open("w") as events:
                 command = [*self.cluster.network.enter(name), *words, self.cluster.coordinators, str(number)]
-                self.workers[name][number] = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=events)
+                self.workers[name][number] = subprocess.Popen(
+                    command, stdin=subprocess.PIPE, stdout=events,
+                    env={**os.environ, "RINGLEADER_BIN": BIN, "RAW_CLOCK_OFFSET": str(self.offset_file)})
 
     def kill(self, name: str) -> None:
         for process in self.workers[name].values():
@@ -67,12 +94,18 @@ class KeyValueLoad:
             code = process.poll()
             assert code is None, f"a key-value worker in {self.languages[number]} ended with {code}"
 
-    def lines(self) -> list[str]:
-        """Leaves out a line that is still being written."""
-        return [line for file in self.files for line in file.read_text().split("\n")[:-1]]
+    def lines(self, are_last: bool = False) -> list[str]:
+        """Returns the events, or the last lines of the idle workers. Leaves out a line that is still being written."""
+        return [line for file in self.files for line in file.read_text().split("\n")[:-1]
+                if line.startswith("idle") == are_last]
+
+    def hits(self, language: str) -> int:
+        """Returns the cache hits of the idle workers. Those in C++ report none."""
+        reports = [line.split() for line in self.lines(are_last=True) if " " in line]
+        return sum(int(hits) for _, worker, hits in reports if self.languages[int(worker)] == language)
 
     def counts(self, language: str = "") -> collections.Counter[str]:
-        events = (line.split() for line in self.lines() if line != "idle")
+        events = (line.split() for line in self.lines())
         return collections.Counter(kind for kind, worker, *_ in events if language in ("", self.languages[int(worker)]))
 
     def holder(self) -> str:
@@ -88,7 +121,7 @@ class KeyValueLoad:
         finals = [f"{kind} 0 {self.cluster.ringctl('kv', 'get', 'ordered', key, check=False).stdout or 0} 0"
                   for kind, key in (("S", "sum"), ("Z", "pair/z"))]
         result = subprocess.run([WORKER, "check", counter, *map(str, self.running())], capture_output=True,
-                                text=True, input="\n".join(line for line in self.lines() + finals if line != "idle"))
+                                text=True, input="\n".join(self.lines() + finals))
         return result.stdout or (f"the checker ended with {result.returncode}" if result.returncode else "")
 
     def finish(self) -> list[str]:
@@ -100,7 +133,7 @@ class KeyValueLoad:
             for process in self.running().values():
                 assert process.stdin is not None
                 process.stdin.close()
-            await_true(HEAL_SECONDS, lambda: self.lines().count("idle") == len(self.running()),
+            await_true(HEAL_SECONDS, lambda: len(self.lines(are_last=True)) == len(self.running()),
                        lambda: "a worker is busy")
             await_true(HEAL_SECONDS, lambda: not self.violation().startswith("last value"), self.violation, every=1)
             assert not (violation := self.violation()), violation
@@ -111,7 +144,10 @@ class KeyValueLoad:
             counts = self.counts(language)
             print(f"key-value in {language}: {counts['a']} locks acquired, {counts['l']} lost, "
                   f"{counts['f']} fenced writes, {counts['+'] + counts['I']} increments, {counts['P']} transactions, "
-                  f"{counts['k'] + counts['q'] + counts['p']} values watched", flush=True)
+                  f"{counts['k'] + counts['q'] + counts['p']} values watched, {counts['e']} checked reads"
+                  + (f", {self.hits(language)} hits" if language != "C++" else ""), flush=True)
+            if language != "C++" and not self.hits(language):
+                failures.append(f"key-value: no read was a hit in {language}")
             if not all(counts[kind] for kind in "aIP"):
                 failures.append(f"key-value: no lock, no increment or no transaction has succeeded in {language}")
         return failures

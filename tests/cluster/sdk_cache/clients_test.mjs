@@ -245,6 +245,19 @@ test("a client that shares the configuration of a cached one gets its own answer
   await assert.rejects(documents.get({ TableName, Key }), { name: "ResourceNotFoundException" });
 });
 
+test("a handler that is installed later still asks for linearizable reads", async (context) => {
+  const { client, awaitHit } = open(context);
+  await awaitHit();
+  const { requestHandler: plain } = newClient().config;
+  /** @type {unknown[]} */
+  const labels = [];
+  /** @type {(request: any, options: any) => unknown} */
+  const handle = (request, options) => labels.push(request.headers["x-ringleader-cluster"]) && plain.handle(request, options);
+  client.config.requestHandler = { handle };
+  await client.get({ TableName, Key });
+  assert.deepEqual(labels, ["?"]);
+});
+
 test("an endpoint provider or an HTTP agent that chooses the cluster is obeyed", async (context) => {
   const endpoint = String(process.env.AWS_ENDPOINT_URL);
   let url = new URL(endpoint);

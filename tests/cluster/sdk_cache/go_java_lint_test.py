@@ -21,7 +21,7 @@ class LintTest(unittest.TestCase):
     def test_go_vet(self):
         # With -race, it uses the packages that were compiled for the driver.
         for folder in GO_MODULES[1:]:
-            go("vet", "-race", ".", GO_IMPORT, folder=folder)
+            go("vet", "-race", ".", GO_IMPORT, f"{GO_IMPORT}/internal/agent", folder=folder)
         go("vet", "-race", ".", folder=OPEN_LOAD)
 
     def test_javac_has_no_warning(self):

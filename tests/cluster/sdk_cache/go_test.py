@@ -10,4 +10,5 @@ globals().update(suite_for("go"))
 
 class UnitTest(unittest.TestCase):
     def test_the_module(self):
-        self.assertIn("--- PASS", go("test", "-race", "-v", GO_IMPORT, folder=DRIVER_SOURCES / "go"))
+        self.assertIn("--- PASS", go("test", "-race", "-v", GO_IMPORT, f"{GO_IMPORT}/internal/agent",
+                                     folder=DRIVER_SOURCES / "go"))

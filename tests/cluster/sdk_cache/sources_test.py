@@ -17,4 +17,4 @@ class SourcesTest(unittest.TestCase):
 
     def test_lint(self):
         self.check("oxlint", "--deny-warnings", "client/javascript", "tests/bench/sdk_cache.mjs", *HERE.glob("*.mjs"),
-                   HERE / "drivers", HERE / "shop")
+                   HERE / "drivers", HERE / "shop", HERE.parent / "key_value/javascript")

@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"ringleader.invalid/ringleader.git/client/go/kv"
+	"ringleader.invalid/ringleader.git/client/go/ringleadertest"
 )
 
 const patience = 2 * time.Minute
@@ -177,6 +178,21 @@ func TestCallsOfAnElection(t *testing.T) {
 	locks = must(kv.Connect(kv.Options{Timeout: patience})).Locks("elections")
 	first(locks.WatchLock(ctx, name), func(holder kv.Holder) bool { return holder.Token == 0 })
 	is(t, must(locks.Lock(ctx, name)).Release(), nil)
+}
+
+func TestStartGivesAServerToACachingClient(t *testing.T) {
+	t.Parallel()
+	server := ringleadertest.Start(t)
+	client := must(kv.Connect(kv.Options{Addresses: []string{server.GRPCAddress}, Timeout: patience, Cache: true}))
+	defer client.Close()
+	bucket := must(client.Bucket(t.Context(), "own"))
+	is(t, bucket.Put(t.Context(), "k", []byte("v")), nil)
+	for deadline := time.Now().Add(patience); client.CacheStatistics().Hits < 2; {
+		equal(t, time.Now().Before(deadline), true)
+		entry := must(bucket.Get(t.Context(), "k"))
+		equal(t, string(entry.Value), "v")
+		entry.Value[0] = 'x' // This must not reach the cache.
+	}
 }
 
 func TestFencingOfTheSDKAndOfACommit(t *testing.T) {

@@ -104,6 +104,10 @@ func (w *worker) readPair() {
 	if entries, err := w.ordered.Entries(always, "pair/"); succeeded(err) {
 		w.recordPair("e", entries["pair/a"], entries["pair/z"], began)
 	}
+	began = now()
+	if entry, err := w.ordered.Get(always, "pair/z"); succeeded(err) {
+		w.record("e", number(entry.Value), began)
+	}
 }
 
 // hold writes once more after a loss, as a holder does that was paused before its write.
@@ -171,7 +175,7 @@ func (w *worker) open(name string, options ...kv.BucketOption) *kv.Bucket {
 }
 
 func main() {
-	client, err := kv.Connect(kv.Options{Addresses: strings.Split(os.Args[1], ",")})
+	client, err := kv.Connect(kv.Options{Addresses: strings.Split(os.Args[1], ","), Cache: true})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -192,11 +196,11 @@ func main() {
 	repeat(w.compareAndSet, 2*time.Second)
 	repeat(w.increment, 3*time.Second)
 	repeat(w.writePair, 4*time.Second)
-	repeat(w.readPair, time.Second)
+	repeat(w.readPair, time.Second/5)
 	repeat(w.hold, time.Second/5)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	stop()
 	loops.Wait()
-	fmt.Println("idle")
+	fmt.Println("idle", w.id, client.CacheStatistics().Hits)
 	select {}
 }

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from applications import DRIVERS, WAIT_S, Application, create_table, ending, manual_agent, paused, put, reads_of
+from board_clock import jump_time_of_day
 from cluster import BIN, await_true, free_port
 from one_process import OneProcess
 
@@ -33,6 +34,17 @@ class LifeCycle(OpenScenario):
         self.assertEqual((application.statistics["hits"], application.statistics["misses"]), (0, 0))
         self.assertEqual(application.error_output().count("cache is bypassed"), 1)
         self.assertIn("agent_failed", application.statistics["reasons"])
+
+    def test_a_jump_of_the_time_of_day_ends_all_hits(self) -> None:
+        application = self.start()
+        application.await_hit(self.get)
+        agent = application.agent_pid()
+        application.await_hit(self.get)
+        before = [application.statistics[name] for name in ("hits", "misses")]
+        jump_time_of_day(agent, 4)
+        self.assertEqual(application.read(self.get), 1)
+        self.assertEqual([application.statistics[name] for name in ("hits", "misses")], before)
+        self.assertEqual(application.await_hit(self.get), 1)
 
     def test_a_write_ends_each_kind_of_hit_and_close_ends_the_agent(self) -> None:
         application = self.start()
@@ -122,7 +134,8 @@ class LifeCycle(OpenScenario):
             application.await_failure(self.get, 2, "not answer")
         for read in reads_of(self.table):
             application.await_hit(read)
-        os.kill(agent, signal.SIGKILL)
+        # An agent that an earlier test has started ends as unused after its pause.
+        os.kill(application.agent_pid(), signal.SIGKILL)
         put(self.plain, self.table, 3)
         self.assertEqual((application.read(self.get), application.await_hit(self.get)), (3, 3))
         self.assertEqual(application.statistics["entries"], 1)

@@ -1,0 +1,5 @@
+"""Runs the conformance suite of buckets, watches and locks with the package for Go."""
+
+from package_suite import suite_for
+
+globals().update(suite_for("go"))

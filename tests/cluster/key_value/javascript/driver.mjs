@@ -1,0 +1,117 @@
+// The JavaScript driver of the conformance suite (package_drivers.py).
+import { createInterface } from "node:readline";
+import { connect } from "../../../../client/javascript/index.js";
+
+/** @type {Map<number, any>} */
+const objects = new Map();
+/** @type {Map<number, AbortController>} */
+const controllers = new Map();
+/** @type {Map<number, string[]>} */
+const reports = new Map();
+
+/** @param {any} error */
+const kindOf = (error) => (error ? error.name.replace(/Error$/, "").replace("Abort", "Cancelled") : "current");
+/** @param {string} name */
+const camel = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
+
+/** @type {(result: any) => any} */
+function plain(result) {
+  if (Buffer.isBuffer(result) || typeof result === "bigint") return result.toString();
+  if (Array.isArray(result)) return result.map(plain);
+  if (result instanceof Set) return [...result].sort();
+  if (typeof result !== "object" || result === null) return result ?? null;
+  const pairs = result instanceof Map ? [...result] : Object.entries(result);
+  return Object.fromEntries(pairs.map(([key, value]) => [key, plain(value)]));
+}
+
+/** @type {(bucket: import("ringleader").Bucket, command: any) => Promise<number>} */
+async function measure(bucket, { key, count, writes_every: every = 0, keys = 1 }) {
+  const [names, began] = [Array.from({ length: keys }, (_, number) => key + number), performance.now()];
+  for (let number = 1; number <= count; number++) {
+    if (every && number % every === 0) await bucket.put(names[(number / every) % keys], "v");
+    else await bucket.get(names[number % keys]);
+  }
+  return ((performance.now() - began) / count) * 1000;
+}
+
+/** @type {(bucket: import("ringleader").Bucket, steps: any[][]) => import("ringleader").Transaction} */
+function transactionOf(bucket, steps) {
+  /** @type {any} */
+  const transaction = bucket.transaction();
+  for (const [step, first, second] of steps) {
+    transaction[camel(step)](
+      step === "if_held" ? objects.get(first) : first,
+      step === "if_version" ? BigInt(second) : second,
+    );
+  }
+  return transaction;
+}
+
+/** @type {(command: any, signal: AbortSignal) => Record<string, () => any>} */
+function callsOf(command, signal) {
+  const { id, on, name, key, value, prefix, ttl: ttlMs, term: termMs, credentials } = command;
+  const [target, ifVersion] = [objects.get(on), command.if_version && BigInt(command.if_version)];
+  const note = (/** @type {unknown} */ error) => reports.get(id)?.push(kindOf(error));
+  const held = (/** @type {import("ringleader").KeptKey} */ claim) => {
+    claim.signal.addEventListener("abort", () => kindOf(claim.signal.reason) === "Lost" && note(claim.signal.reason));
+    return claim;
+  };
+  return {
+    connect: () =>
+      connect({
+        addresses: command.addresses,
+        timeoutMs: command.timeout,
+        cache: command.cache,
+        certificates: command.certificates,
+        credentials: credentials && { accessKeyId: credentials[0], secretAccessKey: credentials[1] },
+      }),
+    cancel: () => controllers.get(on)?.abort(),
+    bucket: () => target.bucket(name, { ordered: command.ordered, mustExist: command.must_exist }),
+    get: () => target.get(key),
+    put: () => target.put(key, value, { ttlMs, ifAbsent: command.if_absent, ifVersion, signal }),
+    delete: () => target.delete(key, { ifVersion }),
+    increment: () => target.increment(key, command.by, { ttlMs }),
+    touch: () => target.touch(key, ttlMs),
+    batch_get: () => target.batchGet(command.keys),
+    batch_write: () => target.batchWrite({ puts: command.puts, deletes: command.deletes }, { ttlMs }),
+    entries: () => target.entries(prefix),
+    list: async () => {
+      const keys = [];
+      for await (const each of target.list(prefix)) keys.push(each);
+      return keys;
+    },
+    delete_prefix: () => target.deletePrefix(prefix),
+    commit: () => transactionOf(target, command.steps).commit(),
+    watch: () => target.watch(key, { onStatus: note }),
+    watch_prefix: () => target.watchPrefix(prefix, { onStatus: note }),
+    watch_lock: () => target.watchLock(name, { onStatus: note }),
+    next: async () => (await target.next()).value,
+    lock: async () => held(await target.lock(name, { value, termMs, waitMs: command.wait, signal })),
+    keep: async () => held(await target.keep(key, value, { termMs, signal })),
+    is_held: () => target.isHeld(),
+    token: () => target.token,
+    reports: () => reports.get(on),
+    release: () => target.release(),
+    close: () => target.close(),
+    statistics: () => ({ ...target.cacheStatistics(), agent_pid: target.cacheStatistics().agentPid }),
+    prometheus: () => target.prometheusText(),
+    measure: () => measure(target, command),
+  };
+}
+
+/** @param {any} command */
+async function serve(command) {
+  const [{ id, op }, controller] = [command, new AbortController()];
+  controllers.set(id, controller);
+  reports.set(id, []);
+  try {
+    const result = await callsOf(command, controller.signal)[op]();
+    const isObject = /^(connect|bucket|lock|keep|watch.*)$/.test(op);
+    if (isObject) objects.set(id, result);
+    console.log(JSON.stringify({ id, result: isObject ? "object" : plain(result) }));
+  } catch (error) {
+    console.log(JSON.stringify({ id, error: kindOf(error), message: String(error) }));
+  }
+}
+
+createInterface({ input: process.stdin }).on("line", (line) => serve(JSON.parse(line)));

@@ -1,0 +1,115 @@
+"""The Python driver of the conformance suite (package_drivers.py)."""
+
+import asyncio
+import dataclasses
+import inspect
+import json
+import sys
+import threading
+import time
+from typing import Any
+
+import ringleader
+
+objects: dict[int, Any] = {}
+tasks: dict[int, "asyncio.Task[None]"] = {}
+reports: dict[int, list[str]] = {}
+
+
+def kind_of(error: BaseException | None) -> str:
+    return type(error).__name__.removesuffix("Error") if error else "current"
+
+
+def plain(result: Any) -> Any:
+    if isinstance(result, (ringleader.Value, ringleader.Holder)):
+        return {name: plain(part) if name == "value" else str(part) for name, part in result._asdict().items()}
+    if isinstance(result, ringleader.PrefixState):
+        return {"values": plain(dict(result.values)), "changed": sorted(result.changed)}
+    if isinstance(result, dict):
+        return {key: plain(value) for key, value in result.items()}
+    if isinstance(result, list):
+        return [plain(each) for each in result]
+    return result.decode() if isinstance(result, bytes) else result
+
+
+def measure(bucket: Any, key: str, count: int, writes_every: int = 0, keys: int = 1) -> float:
+    names, began = [f"{key}{number}" for number in range(keys)], time.perf_counter()
+    for number in range(1, count + 1):
+        if writes_every and number % writes_every == 0:
+            bucket.put(names[number // writes_every % keys], "v")
+        else:
+            bucket.get(names[number % keys])
+    return (time.perf_counter() - began) / count * 1e6
+
+
+def commit(bucket: Any, steps: list[list[Any]]) -> Any:
+    transaction = bucket.transaction()
+    for step, *arguments in steps:
+        if step == "if_version":
+            arguments[1] = int(arguments[1])
+        getattr(transaction, step)(*([objects[arguments[0]]] if step == "if_held" else arguments))
+    return transaction.commit()
+
+
+def call(number: int, op: str, on: int, arguments: dict[str, Any]) -> Any:
+    for name in {"timeout", "ttl", "term", "wait"} & arguments.keys():
+        arguments[name] /= 1000
+    if "if_version" in arguments:
+        arguments["if_version"] = int(arguments["if_version"])
+    if op.startswith("watch") or op in ("lock", "keep"):
+        noted = reports[number] = []
+        arguments["on_status" if op.startswith("watch") else "on_lost"] = lambda error: noted.append(kind_of(error))
+    if op == "connect":
+        if "credentials" in arguments:
+            arguments["credentials"] = ringleader.Credentials(*arguments["credentials"])
+        return (ringleader.aio if arguments.pop("cancels", False) else ringleader).connect(**arguments)
+    target = objects[on]
+    special = {"reports": lambda: list(reports[on]), "token": lambda: str(target.token),
+               "list": lambda: list(target.list(**arguments)), "commit": lambda: commit(target, **arguments),
+               "measure": lambda: measure(target, **arguments),
+               "statistics": lambda: dataclasses.asdict(target.cache_statistics()),
+               "prometheus": lambda: target.cache_statistics().prometheus_text()}
+    return special[op]() if op in special else getattr(target, op)(**arguments)
+
+
+async def in_thread(*arguments: Any) -> Any:
+    """The program's end must not wait for the thread, as it would for one of asyncio's own."""
+    loop = asyncio.get_running_loop()
+    done = loop.create_future()
+
+    def work() -> None:
+        try:
+            loop.call_soon_threadsafe(done.set_result, call(*arguments))
+        except Exception as error:
+            loop.call_soon_threadsafe(done.set_exception, error)
+
+    threading.Thread(target=work, daemon=True).start()
+    return await done
+
+
+async def serve(id: int, op: str, on: int = 0, **arguments: Any) -> None:
+    result: Any
+    try:
+        if op == "cancel":
+            result = tasks[on].cancel()
+        elif type(objects.get(on)).__module__ == "ringleader.aio":
+            result = call(id, op, on, arguments)
+            result = await result if inspect.isawaitable(result) else result
+        else:
+            result = await in_thread(id, op, on, arguments)
+        if op in ("connect", "bucket", "lock", "keep") or op.startswith("watch"):
+            objects[id], result = result, "object"
+        answer = {"result": plain(result)}
+    except (Exception, asyncio.CancelledError) as error:
+        answer = {"error": kind_of(error), "message": str(error)}
+    print(json.dumps({"id": id, **answer}), flush=True)
+
+
+async def main() -> None:
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        command = json.loads(line)
+        tasks[command["id"]] = asyncio.create_task(serve(**command))
+
+
+if __name__ == "__main__":
+    asyncio.run(main())
