@@ -13,13 +13,11 @@
 
 #include <string>
 
+#include "model/bucket_keys.h"
 #include "ringleader/client.h"
 
 namespace ringleader::key_value {
 
-inline constexpr const char* kBucketKey = "key";
-inline constexpr const char* kBucketPartition = "bucket";
-inline constexpr const char* kBucketPartitionValue = "keys";
 inline constexpr const char* kBucketValue = "value";
 inline constexpr const char* kBucketExpiry = "expires";
 

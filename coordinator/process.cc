@@ -176,7 +176,8 @@ CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
   options.data.probes_links = true;
   options.data.workers = settings.gateway.Threads();
   options.data.cache.bytes_max = settings.gateway.CacheBytes();
-  options.data.cache.name = client::DefaultClientName();
+  options.data.cache.name =
+      client::DefaultClientName(options.name.empty() ? client::ProgramName() : options.name);
   options.runtime.log.sleep = BlockFor;
   options.runtime.log.segment_bytes = kLogSegmentBytes;
   options.runtime.log.log_bytes_target = 4 * kLogSegmentBytes;

@@ -115,6 +115,15 @@ groups:
 
   - name: ringleader-disk
     rules:
+      - alert: RingleaderDiskHalfFull
+        expr: max without (directory) (ringleader_node_disk_full_ratio) > 0.5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A disk of node {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          description: "It is time to grow. Make the disk larger, or add a node: replicas move there."
+          runbook: docs/operations/alerts.md#ringleaderdiskhalffull
+
       - alert: RingleaderDiskNearlyFull
         expr: ringleader_node_disk_free_bytes < 4 * ringleader_node_disk_free_min_bytes
         for: 5m

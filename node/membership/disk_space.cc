@@ -1,6 +1,8 @@
 #include "node/membership/disk_space.h"
 
 #include <algorithm>
+#include <array>
+#include <filesystem>
 #include <map>
 #include <utility>
 
@@ -17,6 +19,26 @@ constexpr uint64_t kReservedInodes = 32;
 constexpr uint64_t kReservedInodesPerReplica = 4;
 constexpr Duration kSpaceUsePeriod = std::chrono::seconds(1);
 constexpr size_t kStreamsReportedMax = 32;
+
+// The log and the databases may be on file systems of their own.
+constexpr auto kDiskParts = std::to_array<absl::string_view>({"", "log", "groups"});
+
+// The space that is reserved for root counts as used, because the node cannot use it.
+void CollectDiskSizes(const std::string& data, MetricSink& sink) {
+  for (const absl::string_view part : kDiskParts) {
+    std::error_code error;
+    const std::filesystem::space_info space = std::filesystem::space(JoinPath(data, part), error);
+    if (error || space.capacity == 0) continue;
+    const std::string directory(part.empty() ? "data" : part);
+    const auto total = static_cast<double>(space.capacity);
+    sink.Gauge("ringleader_node_disk_total_bytes",
+               "The size of the disk that holds each of the node's directories.", total,
+               {{"directory", directory}});
+    sink.Gauge("ringleader_node_disk_full_ratio",
+               "The part of that disk that is not available to the node, from 0 to 1.",
+               1 - static_cast<double>(space.available) / total, {{"directory", directory}});
+  }
+}
 
 }  // namespace
 
@@ -50,11 +72,10 @@ void DiskSpace::Maintain(const replication::Runtime& runtime, uint64_t quarantin
   use_.set_quarantine(quarantine_bytes);
 }
 
-// The log and the databases may be on file systems of their own.
 void DiskSpace::MeasureFree() {
   free_bytes_.reset();
   inodes_ = {};
-  for (const absl::string_view part : {"", "log", "groups"}) {
+  for (const absl::string_view part : kDiskParts) {
     const std::string path = part.empty() ? options_.data : JoinPath(options_.data, part);
     const Inodes inodes = file_system_.CountInodes(path).value_or(Inodes{});
     if (inodes.total != 0 && (inodes_.total == 0 || inodes.free < inodes_.free)) {
@@ -135,6 +156,7 @@ void DiskSpace::Collect(MetricSink& sink) const {
              static_cast<double>(free_bytes_.value_or(0)));
   sink.Gauge("ringleader_node_disk_free_min_bytes", "Writes are refused with less space free.",
              static_cast<double>(options_.free_bytes_min));
+  CollectDiskSizes(options_.data, sink);
   if (inodes_.total != 0) {
     sink.Gauge("ringleader_node_disk_free_inodes",
                "Free inodes where the node keeps its data; absent if the disk does not limit them.",

@@ -1,5 +1,6 @@
 #include "serving/activity/subjects.h"
 
+#include <optional>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -7,6 +8,7 @@
 #include "access/item_keys.h"
 #include "client/protocol/transactions.h"
 #include "client/routing/request_key.h"
+#include "model/bucket_keys.h"
 #include "model/item_codec.h"
 #include "model/large_items.h"
 
@@ -20,12 +22,25 @@ void SetSubjectKey(absl::string_view key, data::v1::Subject& subject) {
   subject.set_key(model::IsUtf8(kept) ? absl::Utf8SafeCHexEscape(kept) : absl::CHexEscape(kept));
 }
 
+// All keys of an ordered bucket have one partition key, which would tell nothing.
+std::optional<std::string> BucketKeyOf(const data::v1::Request& request) {
+  for (const std::string* item : {&request.get().key(), &request.put().item(),
+                                  &request.update().key(), &request.delete_().key()}) {
+    if (item->empty()) continue;
+    const auto key =
+        client::FindEncodedAttribute(*item, key_value::kBucketKey).value_or(std::nullopt);
+    if (key.has_value() && key->is_string()) return key->string();
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 struct Subjects::KnownTable {
   uint64_t id = 0;
   std::string name;
   std::map<std::string, access::v1::Catalog::Keys> keys;  // by index; the table's under ""
+  bool is_ordered_bucket = false;
 };
 
 void Subjects::ApplyMap(const coordinator::v1::MapUpdate& update) {
@@ -35,6 +50,9 @@ void Subjects::ApplyMap(const coordinator::v1::MapUpdate& update) {
     if (model::IsReservedTable(table.name())) continue;
     KnownTable known{.id = table.id(), .name = table.name()};
     known.keys[""].add_partition(table.schema().partition_key().name());
+    known.is_ordered_bucket =
+        table.schema().partition_key().name() == key_value::kBucketPartition &&
+        table.schema().sort_key().name() == key_value::kBucketKey;
     for (const coordinator::v1::Index& index : table.schema().indexes()) {
       for (const auto& key : index.partition_key())
         known.keys[index.name()].add_partition(key.name());
@@ -83,7 +101,11 @@ data::v1::Subject Subjects::Of(const data::v1::Request& request) const {
     return subject;
   const auto* const values = context.Find(policy::Key::kLeadingKeys);
   if (values == nullptr || values->list.empty()) return subject;
-  SetSubjectKey(values->list.front(), subject);
+  const bool names_bucket_key =
+      table->is_ordered_bucket && values->list.front() == key_value::kBucketPartitionValue;
+  SetSubjectKey(
+      (names_bucket_key ? BucketKeyOf(request) : std::nullopt).value_or(values->list.front()),
+      subject);
   if (values->list.size() > 1) subject.set_key_is_partial(true);
   return subject;
 }

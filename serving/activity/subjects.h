@@ -1,5 +1,6 @@
 // Subjects finds the table, the index and the partition key that a request addresses. The key is
-// the value that a policy would see in dynamodb:LeadingKeys. Thread-safe.
+// the value that a policy would see in dynamodb:LeadingKeys, or the key in an ordered bucket.
+// Thread-safe.
 #ifndef RINGLEADER_SERVING_ACTIVITY_SUBJECTS_H_
 #define RINGLEADER_SERVING_ACTIVITY_SUBJECTS_H_
 

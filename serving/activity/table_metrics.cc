@@ -17,10 +17,13 @@ constexpr double kTroubleWeight = 1e6;
 // Without this advantage, equally busy tables would take turns, and each would become a series.
 constexpr double kShownAdvantage = 4;
 
-// Each bound costs a series for each table, so there are fewer than in LatencyBounds.
+// Each bound costs a series for each table, so there are fewer than in LatencyBounds. The last two
+// are the longest timeouts of the client library and of a node.
 std::vector<uint64_t> TableLatencyBounds() {
-  return {1'000'000,  2'500'000,   5'000'000,   10'000'000,
-          25'000'000, 100'000'000, 500'000'000, 2'500'000'000};
+  std::vector<uint64_t> bounds = {1'000'000, 2'500'000, 5'000'000, 10'000'000, 25'000'000};
+  for (const uint64_t ms : {100, 500, 2'500, 5'000, 10'000, 25'000, 60'000, 300'000})
+    bounds.push_back(ms * 1'000'000);
+  return bounds;
 }
 
 std::optional<TableResult> ResultOfCode(data::v1::Error error) {

@@ -57,7 +57,7 @@ class MonthTest(unittest.TestCase):
         self.shorten_durations()
         cluster.run("chown", "-R", f"{OPERATOR}:{OPERATOR}", ".")
         self.items: list[dict[str, str]] = []
-        self.usual = SLOWNESS | AVERAGED  # alerts that may fire at any step
+        self.usual = SLOWNESS | AVERAGED | {"DiskHalfFull"}  # alerts that may fire at any step
         self.chats: list[subprocess.Popen[bytes]] = []
         self.addCleanup(self.stop_host_chats)
 

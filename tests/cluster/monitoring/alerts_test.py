@@ -48,6 +48,7 @@ FAULTS = {
     "Alarm": gauge("cluster_alarms"),
     "ClockDrift": (gauge("cluster_clock_drift_ratio", 0.005, 0.02)
                    + gauge("cluster_clock_drift_allowed_ratio", 0.01, 0.01)),
+    "DiskHalfFull": gauge("node_disk_full_ratio", 0.49, 0.51),
     "DiskNearlyFull": gauge("node_disk_free_bytes", 500, 300) + gauge("node_disk_free_min_bytes", 100, 100),
     "InodesNearlyExhausted": gauge("node_disk_free_inodes", 5000, 500) + gauge("node_disk_total_inodes", 10000, 10000),
     "DiskFull": gauge("log_out_of_space"),

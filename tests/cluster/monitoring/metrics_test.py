@@ -230,7 +230,8 @@ class MetricsTest(unittest.TestCase):
         }.items():
             await_true(120, lambda: prometheus.value(expression) == wanted, lambda: f"{expression} is {wanted}")
         # How full the disk of the machine is, is not the cluster's doing.
-        self.assertEqual(prometheus.alerts("firing") - {"RingleaderDiskNearlyFull", "RingleaderInodesNearlyExhausted"},
+        self.assertEqual(prometheus.alerts("firing") - {"RingleaderDiskHalfFull", "RingleaderDiskNearlyFull",
+                                                        "RingleaderInodesNearlyExhausted"},
                          set())
 
     def a_killed_node_shows(self, cluster, prometheus):
