@@ -44,6 +44,7 @@ constexpr auto kCalls = std::to_array<CoordinatorCall>({
      "dynamodb:UpdateContinuousBackups"},
     {"Cluster", "DescribeContinuousBackups", kReadsSlowly, kGatewaysToo,
      "dynamodb:DescribeContinuousBackups"},
+    {"Cluster", "ReadItemHistory", kReadsSlowly, kClients, "dynamodb:Scan"},
     {"Cluster", "StartTransfer", kMovesData, kGatewaysToo, "ringleader:ManageTransfers"},
     {"Cluster", "DescribeTransfer", kReadsSlowly, kGatewaysToo, "ringleader:ManageTransfers"},
     {"Cluster", "ListTransfers", kReadsSlowly, kGatewaysToo, "ringleader:ManageTransfers"},

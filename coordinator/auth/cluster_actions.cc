@@ -166,7 +166,10 @@ absl::StatusOr<ClusterActions> SnapshotActions(const CoordinatorCall& call,
   access::AddOptionKeys(scan, needed.context);
   RETURN_IF_ERROR(access::AddItemKeys(scan, nullptr, needed.context));
   needed.context.Add(policy::Key::kReturnConsumedCapacity, "NONE");
-  needed.is_routine = call.name != "BeginSnapshot";
+  // A history shows the items of earlier times, as a restore does.
+  if (call.name == "ReadItemHistory")
+    needed.actions.emplace_back("dynamodb:RestoreTableToPointInTime");
+  needed.is_routine = call.name == "ReadSnapshot" || call.name == "EndSnapshot";
   return needed;
 }
 
@@ -273,7 +276,7 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
   if (method == "AddCoordinator" || method == "RemoveCoordinator") {
     return Administration<v1::CoordinatorRequest>(method, request);
   }
-  if (absl::EndsWith(method, "Snapshot")) {
+  if (absl::EndsWith(method, "Snapshot") || method == "ReadItemHistory") {
     return ParseAndDescribe<v1::BackupRequest>(
         request, [call](const v1::BackupRequest& asked) { return SnapshotActions(*call, asked); });
   }

@@ -45,6 +45,7 @@ CallResult AcceptBackupLocation(const BackupCall& call);
 // history_calls.cc
 CallResult UpdateContinuousBackups(const BackupCall& call);
 CallResult DescribeContinuousBackups(const BackupCall& call);
+CallResult ReadItemHistory(const BackupCall& call);
 // restore_calls.cc
 CallResult RestoreTable(const BackupCall& call);
 CallResult DescribeRestore(const BackupCall& call);

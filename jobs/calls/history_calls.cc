@@ -1,13 +1,17 @@
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/protocol/table_description.h"
+#include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "jobs/backup/backup_catalog.h"
 #include "jobs/backup/history_job.h"
 #include "jobs/backup/restorable_times.h"
 #include "jobs/backup/restore_points.h"
 #include "jobs/calls/calls.h"
+#include "model/item_codec.h"
 #include "model/table_schema.h"
 
 namespace ringleader::backup {
@@ -84,6 +88,44 @@ absl::StatusOr<Backup> WindowOf(const JobContext& context, const v1::Job& histor
   return window;
 }
 
+// These bound one call that reads an item's history.
+constexpr Duration kItemHistoryCallMax = std::chrono::milliseconds(500);
+constexpr size_t kItemHistoryBytesMax = 1 << 20;
+
+// Returns the complete continuous backups of this very table, oldest first.
+absl::StatusOr<std::vector<Backup>> OwnHistoryOf(const JobContext& context,
+                                                 const coordinator::v1::Table& table) {
+  ASSIGN_OR_RETURN(std::vector<Backup> backups, context.backups.ListContinuous(table.name()));
+  std::erase_if(backups, [&](const Backup& backup) {
+    return backup.formation() != context.formation || backup.table().id() != table.id() ||
+           backup.state() != Backup::STATE_AVAILABLE;
+  });
+  if (!backups.empty()) return backups;
+  if (context.job_store.FindHistory(table.id()) == nullptr)
+    return absl::NotFoundError("point-in-time recovery is off");
+  return absl::UnavailableError("point-in-time recovery has not finished its first scan");
+}
+
+absl::Status AddRecordsOfItem(const v1::DataFile& file, const model::KeySchema& schema,
+                              const std::string& encoded_key, coordinator::v1::SnapshotPage& page) {
+  const absl::StatusOr<model::Item> key = model::DecodeItem(encoded_key);
+  if (!key.ok() || key->Find(schema.partition.name) == nullptr)
+    return absl::InvalidArgumentError("the cursor is not the key of an item");
+  for (const std::string& encoded : file.items()) {
+    const auto is_equal = [&encoded](const model::Attribute& part) {
+      return client::FindEncodedAttribute(encoded, part.name).value_or(std::nullopt) == part.value;
+    };
+    if (key->size() != (schema.sort ? 2 : 1) || !std::ranges::all_of(*key, is_equal)) continue;
+    data::v1::ChangeRecord scanned;
+    scanned.set_new_item(encoded);
+    page.add_items(scanned.SerializeAsString());
+  }
+  for (const v1::DataFile::Change& change : file.changes()) {
+    if (change.record().key() == encoded_key) page.add_items(change.record().SerializeAsString());
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 CallResult UpdateContinuousBackups(const BackupCall& call) {
@@ -115,6 +157,44 @@ CallResult DescribeContinuousBackups(const BackupCall& call) {
     window.set_failure(
         absl::StrCat("the newest changes are not copied yet", error.empty() ? "" : ": ", error));
   }
+  return response;
+}
+
+// The first call only has the newest changes copied, which may take most of a call's time.
+CallResult ReadItemHistory(const BackupCall& call) {
+  const JobContext& context = call.context;
+  const Instant began = context.clock.Now();
+  ASSIGN_OR_RETURN(const coordinator::v1::Table table,
+                   context.catalog.Describe(call.request.table()));
+  ASSIGN_OR_RETURN(const std::vector<Backup> backups, OwnHistoryOf(context, table));
+  BackupResponse response;
+  if (call.request.backup().empty()) {
+    if (const JobPtr history = context.job_store.FindHistory(table.id()))
+      RETURN_IF_ERROR(CatchUp(context, history->job.info().id()).status());
+    response.add_backups()->set_id(backups.front().id());
+    return response;
+  }
+  const auto backup = std::ranges::find(backups, call.request.backup(), &Backup::id);
+  if (backup == backups.end())
+    return absl::FailedPreconditionError("a part of the history has just expired; try again");
+  ASSIGN_OR_RETURN(const v1::Manifest manifest, context.backups.ReadStored(backup->id()));
+  const auto files = static_cast<uint32_t>(manifest.files_size());
+  uint32_t next = call.request.first_file();
+  while (next < files) {
+    ASSIGN_OR_RETURN(const v1::DataFile file,
+                     context.files.ReadData(manifest, manifest.files(static_cast<int>(next++))));
+    RETURN_IF_ERROR(AddRecordsOfItem(file, client::SchemaOf(table).key, call.request.cursor(),
+                                     *response.mutable_page()));
+    if (WaiterElapsed(began, context.clock.Now()) > kItemHistoryCallMax ||
+        response.ByteSizeLong() > kItemHistoryBytesMax)
+      break;
+  }
+  const double part = next < files ? static_cast<double>(next) / files : 1;
+  response.set_progress((static_cast<double>(backup - backups.begin()) + part) /
+                        static_cast<double>(backups.size()));
+  if (next < files) response.set_next_file(next);
+  const auto following = next < files ? backup : backup + 1;
+  if (following != backups.end()) response.add_backups()->set_id(following->id());
   return response;
 }
 

@@ -69,6 +69,7 @@ RPCS: dict[str, tuple[str, str] | None] = {
             "RestoreRedisDatabase",
             "ScheduleBackups",
             "AcceptBackupLocation",
+            "ReadItemHistory",
             "BeginSnapshot",
             "ReadSnapshot",
             "EndSnapshot",
