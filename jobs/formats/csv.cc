@@ -178,6 +178,8 @@ class CsvReader : public RecordReader {
   absl::StatusOr<AttributeValue> ValueInEitherNotation(uint64_t line, const std::string& text,
                                                        std::optional<AttributeType> type) {
     const bool is_forced = options_.notation == Notation::kDynamoDb;
+    if (is_forced && !type.has_value() && text == "[]") type = AttributeType::kList;
+    if (is_forced && !type.has_value() && text == "{}") type = AttributeType::kMap;
     std::optional<AttributeValue> typed = ValueOfTypedCell(text, type);
     absl::StatusOr<AttributeValue> plain = ValueOfCell(text, type.value_or(AttributeType::kString));
     if (typed.has_value()) {

@@ -15,7 +15,7 @@ inline constexpr absl::string_view kBinaryCellPrefix = "base64:";
 // Reads a cell without quotes in a quoted export: a number, a boolean or a binary value.
 std::optional<model::AttributeValue> ValueOfBareCell(const std::string& cell);
 
-// Reads a cell of the type. Lists, maps and sets are plain JSON.
+// Reads a cell of the type. Lists, maps and sets are plain JSON; a set may have braces.
 absl::StatusOr<model::AttributeValue> ValueOfCell(const std::string& cell,
                                                   model::AttributeType type);
 

@@ -55,18 +55,21 @@ class JsonRecordParser {
  public:
   explicit JsonRecordParser(ReadOptions options) : options_(std::move(options)) {}
 
-  Record Parse(uint64_t line, absl::string_view json) {
+  // Returns nothing for a record that is left out.
+  std::optional<Record> Parse(uint64_t line, absl::string_view json) {
     if (auto key = TakesExportedKeys(options_) ? ParseExportedKey(json) : std::nullopt) {
       if (!key->warning.empty() && ++key_warnings_ <= kKeyWarningsMax) {
         options_.warn(line, key->warning + (key_warnings_ == kKeyWarningsMax
                                                 ? "; further such keys are not named"
                                                 : ""));
       }
-      return {.line = line, .item = std::move(key->item)};
+      if (key->is_left_out) return std::nullopt;
+      return Record{.line = line, .item = std::move(key->item)};
     }
     Record record{.line = line, .item = model::Item()};
     bool is_mixed = false;
     record.item = ParseJsonItem(Unwrap(json, record.deletes), options_.notation, &is_mixed);
+    if (TakesExportedKeys(options_) && record.item.ok()) CheckPlainKey(json, record);
     if (is_mixed && !std::exchange(has_warned_, true)) {
       options_.warn(line,
                     "an attribute looks like DynamoDB JSON, but the item is plain JSON, so it is "
@@ -79,6 +82,20 @@ class JsonRecordParser {
   const ReadOptions& options() const { return options_; }
 
  private:
+  void CheckPlainKey(absl::string_view json, Record& record) {
+    if (record.item->Find("header") != nullptr && IsEmptyEtcdExport(json)) {
+      record.item = absl::InvalidArgumentError(
+          "this export of etcd has no keys; check the prefix that `etcdctl get` was given");
+    } else if (!has_warned_of_base64_ && MayBeExportedKey(*record.item) &&
+               absl::StartsWith(FindMember(JsonMembers(json), "value"), "\"")) {
+      has_warned_of_base64_ = true;
+      options_.warn(record.line,
+                    "the value is stored as text, but `consul kv import` would decode it as "
+                    "Base64. To decode it, add \"flags\": 0 to each record; to keep the text "
+                    "without this warning, add `--notation plain`");
+    }
+  }
+
   absl::string_view Unwrap(absl::string_view json, bool& deletes) const {
     if (!absl::StrContains(json, "\"Item\"") && !absl::StrContains(json, "\"Key")) return json;
     const std::vector<JsonMember> members = JsonMembers(json);
@@ -103,6 +120,7 @@ class JsonRecordParser {
 
   const ReadOptions options_;
   bool has_warned_ = false;
+  bool has_warned_of_base64_ = false;
   int64_t key_warnings_ = 0;
 };
 
@@ -112,28 +130,37 @@ class JsonLinesReader : public RecordReader {
       : text_(std::move(text)), parser_(std::move(options)) {}
 
   absl::StatusOr<std::optional<Record>> Next() override {
+    while (text_.SkipSpace()) {
+      ASSIGN_OR_RETURN(std::optional<Record> record, TakeRecord());
+      if (record.has_value()) return record;
+    }
+    RETURN_IF_ERROR(text_.status());
+    return std::nullopt;
+  }
+
+ private:
+  // Returns nothing if the record is left out, or has to be read again.
+  absl::StatusOr<std::optional<Record>> TakeRecord() {
     const size_t bytes_max = parser_.options().record_bytes_max;
-    const bool has_text = text_.SkipSpace();
-    if (const size_t length = has_text && shares_lines_ ? SharedLineRecord() : 0; length > 0) {
-      Record first = parser_.Parse(text_.line(), text_.text().substr(0, length));
+    if (const size_t length = shares_lines_ ? SharedLineRecord() : 0; length > 0) {
+      std::optional<Record> first = parser_.Parse(text_.line(), text_.text().substr(0, length));
       text_.Skip(length);
       return first;
     }
-    const size_t end = has_text ? text_.FindLineEnd(0, bytes_max) : 0;
+    const size_t end = text_.FindLineEnd(0, bytes_max);
     if (end == text_.text().size()) RETURN_IF_ERROR(text_.status());
-    if (end == 0) return std::nullopt;
-    Record record =
+    std::optional<Record> record =
         end <= bytes_max
             ? parser_.Parse(text_.line(),
                             absl::StripTrailingAsciiWhitespace(text_.text().substr(0, end)))
             : Record{text_.line(), absl::InvalidArgumentError(absl::StrCat(
                                        "a line exceeds the limit of ", bytes_max, " bytes"))};
-    if (!record.item.ok() && !std::exchange(shares_lines_, true)) return Next();
+    if (record.has_value() && !record->item.ok() && !std::exchange(shares_lines_, true))
+      return std::nullopt;
     text_.SkipLine();
     return record;
   }
 
- private:
   // Returns the length of the next object if another follows on its line, and otherwise 0.
   size_t SharedLineRecord() {
     const size_t bytes_max = parser_.options().record_bytes_max;
@@ -178,9 +205,9 @@ class JsonDocumentReader : public RecordReader {
           continue;
         }
         if (!length.has_value()) return Malformed();
-        Record record = parser_.Parse(text_.line(), text_.text().substr(0, *length));
+        std::optional<Record> record = parser_.Parse(text_.line(), text_.text().substr(0, *length));
         text_.Skip(*length);
-        return record;
+        if (record.has_value()) return record;
       }
     }
     if (!closers_.empty()) return Malformed();

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "common/base/status.h"
 #include "jobs/formats/json_outline.h"
+#include "model/item.h"
 #include "model/item_codec.h"
 #include "model/json.h"
 
@@ -72,10 +73,13 @@ absl::StatusOr<model::Item> ExportedItem(const std::vector<JsonMember>& members,
     return absl::InvalidArgumentError(absl::StrCat("the key ", absl::CHexEscape(key),
                                                    " is not UTF-8, as that of a bucket must be"));
   }
-  ASSIGN_OR_RETURN(std::string value, ExportedBytes(members, layout.value, /*is_encoded=*/true));
+  const std::string subject = absl::StrCat("the key ", model::Readable(key));
+  absl::StatusOr<std::string> value = ExportedBytes(members, layout.value, /*is_encoded=*/true);
+  RETURN_IF_ERROR(Annotate(value.status(), subject));
   model::Item item;
   item.Set("key", model::AttributeValue::String(std::move(key)));
-  item.Set("value", model::AttributeValue::Binary(std::move(value)));
+  item.Set("value", model::AttributeValue::Binary(*std::move(value)));
+  RETURN_IF_ERROR(Annotate(model::ValidateItem(item), subject));
   return item;
 }
 
@@ -93,13 +97,36 @@ std::optional<ExportedKey> ParseExportedKey(absl::string_view json) {
     return FindMember(members, name).find_first_not_of("0\"") != absl::string_view::npos;
   };
   const std::string key = model::Readable(exported.item->Find("key")->bytes());
-  if (is_set(layout->lease)) {
-    exported.warning = absl::StrCat("the key ", key,
-                                    " has a lease or a session, and is stored without a lifetime");
+  // etcd deletes a key with its lease, whereas a key of Consul outlives its session.
+  if (is_set(layout->lease) && layout->has_encoded_key) {
+    exported.is_left_out = true;
+    exported.warning = absl::StrCat(
+        "the key ", key, " is left out, because it has a lease; its owner must write it");
+  } else if (is_set(layout->lease)) {
+    exported.warning = absl::StrCat("the key ", key, " is stored without its session");
   } else if (!layout->has_encoded_key && is_set(layout->mark)) {
     exported.warning = absl::StrCat("the key ", key, " is stored without its flags");
   }
   return exported;
+}
+
+// Short words such as "blue" are Base64 too, but not of text.
+bool MayBeExportedKey(const model::Item& item) {
+  const model::AttributeValue* const value = item.Find("value");
+  std::string bytes;
+  if (item.size() != 2 || value == nullptr || !value->is_string() || value->string().empty() ||
+      !absl::Base64Unescape(value->string(), &bytes) ||
+      absl::Base64Escape(bytes) != value->string())
+    return false;
+  return value->string().ends_with('=') || std::ranges::all_of(bytes, [](unsigned char c) {
+           return absl::ascii_isprint(c) || absl::ascii_isspace(c);
+         });
+}
+
+bool IsEmptyEtcdExport(absl::string_view json) {
+  const std::vector<JsonMember> members = JsonMembers(json);
+  return FindMember(members, "key").empty() &&
+         !FindMember(JsonMembers(FindMember(members, "header")), "cluster_id").empty();
 }
 
 }  // namespace ringleader::records

@@ -17,11 +17,19 @@ inline constexpr absl::string_view kEtcdListName = "kvs";
 struct ExportedKey {
   absl::StatusOr<model::Item> item;  // the string `key` and the binary `value`, as in a bucket
   std::string warning;               // if the record has something that the item cannot hold
+  bool is_left_out = false;
 };
 
 // Returns nothing unless the object has exactly the members of a key in `consul kv export`, in
 // Consul's HTTP API or in etcd's JSON.
 std::optional<ExportedKey> ParseExportedKey(absl::string_view json);
+
+// Returns true if the item has only `key` and a `value` that is probably Base64. Consul would
+// decode such a record, but it may also be a plain item.
+bool MayBeExportedKey(const model::Item& item);
+
+// Returns true for the JSON that etcd prints when no key matches.
+bool IsEmptyEtcdExport(absl::string_view json);
 
 }  // namespace ringleader::records
 

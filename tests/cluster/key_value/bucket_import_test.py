@@ -62,10 +62,10 @@ class BucketImportTest(unittest.TestCase):
         for bucket in self.new_buckets():
             keys = [etcd_key(b"leased", b"1", lease=7587), etcd_key(b"\xff", b"2"), etcd_key(b"last", b"3")]
             printed = self.load(bucket, json.dumps({"header": {}, "kvs": keys, "more": True}), code=1)
-            self.assertRegex(printed, r"(?s)leased has a lease.*\\xff is not UTF-8.*one page")
+            self.assertRegex(printed, r"(?s)leased is left out.*\\xff is not UTF-8.*one page")
             flagged = [{"key": "flagged", "flags": 42, "value": "NA=="}, {"key": "bad", "flags": 0, "value": "a b!"}]
             self.assertRegex(self.load(bucket, json.dumps(flagged), code=1), r"(?s)without its flags.*not Base64")
-            self.assertEqual(self.entries(bucket), {"leased": b"1", "last": b"3", "flagged": b"4"})
+            self.assertEqual(self.entries(bucket), {"last": b"3", "flagged": b"4"})
             self.assertIn("no attribute 'value'", self.load(bucket, "key,setting\na,1\n"))
 
     def test_other_records_keep_their_text(self) -> None:
