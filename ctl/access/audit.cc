@@ -1,14 +1,14 @@
 // ringctl audit: searches the audit trails of all processes, and selects tables for data events.
-#include <simdjson.h>
-
-#include <initializer_list>
+#include <algorithm>
 #include <memory>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "common/base/status.h"
 #include "ctl/access/access_call.h"
+#include "ctl/access/audit_search.h"
+#include "ctl/frame/durations.h"
+#include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
 #include "model/json/writer.h"
 
@@ -19,47 +19,43 @@ struct AuditQuery {
   audit::v1::SearchRequest request;
   std::string since;
   std::string until;
+  std::string key;
 };
 
 absl::StatusOr<int64_t> ParseAuditTime(absl::string_view option, const std::string& text) {
   if (text.empty()) return 0;
-  absl::Time time;
-  if (absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) return absl::ToUnixSeconds(time);
-  if (absl::Duration age; absl::ParseDuration(text, &age)) {
-    return absl::ToUnixSeconds(absl::FromUnixMicros(SystemClock().WallMicros()) - age);
-  }
-  return MakeError(ErrorKind::kValidation,
-                   absl::StrCat(option, " must be an age such as 30m or 24h, or a time such as ",
-                                "2024-05-01T12:00:00Z"));
-}
-
-// Returns the first text that one of the JSON pointers finds. Callers chose these texts, so control
-// characters must not reach the terminal.
-std::string EventCell(simdjson::dom::element event, std::initializer_list<const char*> pointers) {
-  for (const char* pointer : pointers) {
-    if (std::string_view text; event.at_pointer(pointer).get(text) == simdjson::SUCCESS) {
-      return absl::CHexEscape(std::string(text.substr(text.rfind(':') + 1)));
-    }
-  }
-  return "-";
+  ASSIGN_OR_RETURN(const absl::Time time, ParseMoment(option, text, SystemClock().WallMicros()));
+  return absl::ToUnixSeconds(time);
 }
 
 std::string EventTable(const audit::v1::SearchResponse& response) {
-  Table table({"time", "caller", "source", "event", "resource", "error"});
-  simdjson::dom::parser parser;
+  Table table({"time", "caller", "source", "event", "resource", "error", "key"});
   for (const audit::v1::Event& each : response.events()) {
-    simdjson::dom::element event;
-    std::string_view source = "-";
-    if (parser.parse(each.json()).get(event) != simdjson::SUCCESS) continue;
-    if (event["sourceIPAddress"].get(source) != simdjson::SUCCESS) source = "-";
+    const AuditEventView event = ViewOfEvent(each);
     table.Add({absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMicros(each.time_us()),
                                 absl::UTCTimeZone()),
-               EventCell(event, {"/userIdentity/arn", "/userIdentity/accessKeyId"}),
-               std::string(source), EventCell(event, {"/eventName"}),
-               EventCell(event, {"/resources/0/ARN", "/requestParameters/roleArn"}),
-               EventCell(event, {"/errorCode"})});
+               event.caller, event.source, event.name, event.resource,
+               event.is_item_write ? "(not recorded)" : event.error,
+               event.key.empty() ? "" : ItemText(event.key, /*is_dynamodb_json=*/false)});
   }
+  table.DropIfEmpty("key");
   return table.Text();
+}
+
+// A bare value matches any attribute of a key.
+absl::StatusOr<audit::v1::SearchResponse> FindAuditEvents(const Context& context,
+                                                          const AuditQuery& query) {
+  if (query.key.empty()) return SearchAuditTrail(context, query.request);
+  const auto has_value = [&query](const model::Attribute& part) {
+    return query.key ==
+           (part.value.is_number() ? part.value.number().ToString() : part.value.bytes());
+  };
+  const absl::StatusOr<Item> whole = query.key.starts_with('{') ? ParseItem(query.key) : Item();
+  if (!whole.ok())
+    return MakeError(ErrorKind::kValidation, absl::StrCat("--key: ", whole.status().message()));
+  return SearchAuditTrailByKey(context, query.request, [&](const Item& key) {
+    return whole->empty() ? std::ranges::any_of(key, has_value) : key == *whole;
+  });
 }
 
 absl::Status SearchAudit(const Context& context, AuditQuery query) {
@@ -67,19 +63,15 @@ absl::Status SearchAudit(const Context& context, AuditQuery query) {
   ASSIGN_OR_RETURN(const int64_t until_s, ParseAuditTime("--until", query.until));
   query.request.set_since_s(since_s);
   query.request.set_until_s(until_s);
-  ASSIGN_OR_RETURN(const std::string answer, CallAccessService(context, "Audit", query.request));
-  audit::v1::SearchResponse response;
-  if (!response.ParseFromString(answer)) {
-    return MakeError(ErrorKind::kInternal, "the coordinator's answer cannot be read");
-  }
+  ASSIGN_OR_RETURN(const audit::v1::SearchResponse response, FindAuditEvents(context, query));
   model::JsonWriter json;
   json.Array("Records");
   for (const auto& event : response.events()) json.Raw(event.json());
   Print(context.is_json() ? json.Line() : EventTable(response));
   if (response.unreachable().empty()) return absl::OkStatus();
-  return MakeError(ErrorKind::kUnavailable,
-                   absl::StrCat("the events of these processes are missing: ",
-                                absl::StrJoin(response.unreachable(), "; ")));
+  return MakeError(
+      ErrorKind::kUnavailable,
+      absl::StrCat("these events are missing: ", absl::StrJoin(response.unreachable(), "; ")));
 }
 
 void AddDataEventCommand(CLI::App& group, Context& context, const std::string& name,
@@ -114,6 +106,8 @@ void AddAuditCommands(CLI::App& app, Context& context) {
                    "of a web identity, or root");
   group.add_option("--event", *request.mutable_event_name(), "An event name, such as DeleteTable");
   group.add_option("--table", *request.mutable_table(), "Only events of this table");
+  group.add_option("--key", query->key,
+                   "Only events of this item: its key as JSON, or the value of one key attribute");
   group.add_option("--source-ip", *request.mutable_source_ip(), "Only events from this address");
   group.add_flag_callback(
       "--errors", [query] { query->request.set_errors_only(true); }, "Only refusals and failures");

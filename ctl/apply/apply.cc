@@ -86,6 +86,8 @@ absl::Status WarnOfOtherSettings(client::Connection& connection, const TemplateT
   return absl::OkStatus();
 }
 
+}  // namespace
+
 absl::StatusOr<std::string> ApplyTable(client::Connection& connection,
                                        const TemplateTable& wanted) {
   // One call creates the table with its tags, because a policy may demand them.
@@ -109,8 +111,6 @@ absl::StatusOr<std::string> ApplyTable(client::Connection& connection,
   }
 }
 
-}  // namespace
-
 absl::StatusOr<std::vector<TemplateTable>> ReadTemplates(
     const std::vector<std::string>& paths, const std::vector<std::string>& parameters) {
   std::map<std::string, std::string> values;
@@ -129,12 +129,6 @@ absl::StatusOr<std::vector<TemplateTable>> ReadTemplates(
   return tables;
 }
 
-absl::Status ApplyTemplates(const Context& context, const std::vector<std::string>& paths,
-                            const std::vector<std::string>& parameters, Table& outcomes) {
-  ASSIGN_OR_RETURN(const std::vector<TemplateTable> tables, ReadTemplates(paths, parameters));
-  return ApplyTables(context, tables, outcomes);
-}
-
 absl::Status ApplyTables(const Context& context, const std::vector<TemplateTable>& tables,
                          Table& outcomes) {
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
@@ -150,10 +144,10 @@ absl::Status ApplyTables(const Context& context, const std::vector<TemplateTable
 }
 
 void AddApplyCommand(CLI::App& tables, Context& context) {
-  CLI::App* command =
-      tables.add_subcommand("apply",
-                            "Create the tables of a CloudFormation template, a serverless.yml, a "
-                            "NoSQL Workbench model or CreateTable JSON");
+  CLI::App* command = tables.add_subcommand(
+      "apply",
+      "Create the tables of a CloudFormation template, a serverless.yml, a "
+      "NoSQL Workbench model, or the JSON of CreateTable or `table describe`");
   const auto paths = std::make_shared<std::vector<std::string>>();
   const auto parameters = std::make_shared<std::vector<std::string>>();
   command->add_option("file", *paths, "Templates in JSON or YAML")->required();
@@ -161,10 +155,19 @@ void AddApplyCommand(CLI::App& tables, Context& context) {
       ->add_option("--parameter", *parameters,
                    "A parameter of the templates as NAME=VALUE; may be repeated")
       ->allow_extra_args(false);
-  command->callback([&context, paths, parameters] {
-    context.run = [&context, paths, parameters] {
+  const auto name = std::make_shared<std::string>();
+  command->add_option("--name", *name, "Give the file's only table this name");
+  command->callback([&context, paths, parameters, name] {
+    context.run = [&context, paths, parameters, name]() -> absl::Status {
+      ASSIGN_OR_RETURN(std::vector<TemplateTable> wanted, ReadTemplates(*paths, *parameters));
+      if (!name->empty() && wanted.size() != 1) {
+        return MakeError(
+            ErrorKind::kValidation,
+            absl::StrCat("--name needs one table, but the files have ", wanted.size()));
+      }
+      if (!name->empty()) wanted.front().name = *name;
       Table outcomes({"table", "result"});
-      absl::Status applied = ApplyTemplates(context, *paths, *parameters, outcomes);
+      absl::Status applied = ApplyTables(context, wanted, outcomes);
       if (applied.ok()) Print(context.is_json() ? outcomes.Json() : outcomes.Text());
       return applied;
     };

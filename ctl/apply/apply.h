@@ -12,15 +12,16 @@
 
 namespace ringleader::ctl {
 
-// `parameters` are NAME=VALUE. It reads all files before it changes anything, deletes nothing, and
-// returns when every index is ready. `outcomes` gets one row for each table.
-absl::Status ApplyTemplates(const Context& context, const std::vector<std::string>& paths,
-                            const std::vector<std::string>& parameters, Table& outcomes);
-// These are its two steps. Warnings go to standard error.
+// Reads all files. `parameters` are NAME=VALUE. Warnings go to standard error.
 absl::StatusOr<std::vector<TemplateTable>> ReadTemplates(
     const std::vector<std::string>& paths, const std::vector<std::string>& parameters);
+
+// Deletes nothing, and returns when every index is ready. `outcomes` gets one row for each table.
 absl::Status ApplyTables(const Context& context, const std::vector<TemplateTable>& tables,
                          Table& outcomes);
+
+// Returns "created", "updated" or "unchanged", when every index is ready.
+absl::StatusOr<std::string> ApplyTable(client::Connection& connection, const TemplateTable& wanted);
 
 void AddApplyCommand(CLI::App& tables, Context& context);
 

@@ -13,6 +13,19 @@ struct TablePlan {
   dynamodb::v1::TableSettings settings;
 };
 
+// Returns the key, the indexes and the options of a table, without its `settings`.
+inline TablePlan PlanLike(const TableDescription& table) {
+  TablePlan plan{.key = table.key,
+                 .options = {.expiry_attribute = table.expiry_attribute,
+                             .deletion_protection = table.deletion_protection,
+                             .stream = table.stream},
+                 .settings = {}};
+  for (const IndexDescription& index : table.indexes) {
+    if (index.state != IndexState::kDeleting) plan.options.indexes.push_back(index.definition);
+  }
+  return plan;
+}
+
 }  // namespace ringleader::ctl
 
 #endif  // RINGLEADER_CTL_APPLY_TABLE_PLAN_H_

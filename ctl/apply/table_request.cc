@@ -155,11 +155,7 @@ void ReconcileCapacity(YAML::Node table, const TemplateWarn& warn) {
 TablePlan PlanOfCreation(const coordinator::v1::CreateTableRequest& create) {
   coordinator::v1::Table table;
   *table.mutable_schema() = create.schema();
-  const TableDescription described = client::DescriptionOf(table);
-  TablePlan plan{.key = described.key};
-  for (const IndexDescription& index : described.indexes)
-    plan.options.indexes.push_back(index.definition);
-  plan.options.stream = described.stream;
+  TablePlan plan = PlanLike(client::DescriptionOf(table));
   plan.options.deletion_protection = create.deletion_protection();
   CHECK(plan.settings.ParseFromString(create.settings()));
   return plan;

@@ -11,6 +11,7 @@
 #include "common/env/file_system.h"
 #include "ctl/apply/table_forms.h"
 #include "ctl/apply/table_request.h"
+#include "ctl/frame/table_text.h"
 
 namespace ringleader::ctl {
 namespace {
@@ -44,7 +45,8 @@ class TemplateReader {
     if (!tables_.empty()) return std::move(tables_);
     return absl::InvalidArgumentError(
         "it defines no table. Give a CloudFormation or SAM template, a serverless.yml, a NoSQL "
-        "Workbench model, or the JSON of CreateTable or DescribeTable");
+        "Workbench model, or the JSON of CreateTable, DescribeTable or `ringctl table describe "
+        "--output json`");
   }
 
  private:
@@ -62,6 +64,10 @@ class TemplateReader {
   absl::Status Add(const std::string& id, const absl::StatusOr<YAML::Node>& request) {
     RETURN_IF_ERROR(Annotate(request.status(), id));
     absl::StatusOr<TemplateTable> table = TableOfRequest(*request, WarnAbout(id));
+    return Keep(id, std::move(table));
+  }
+
+  absl::Status Keep(const std::string& id, absl::StatusOr<TemplateTable> table) {
     RETURN_IF_ERROR(Annotate(table.status(), id));
     if (std::ranges::count(tables_, table->name, &TemplateTable::name) > 0)
       return absl::InvalidArgumentError("two tables are named " + table->name);
@@ -69,8 +75,34 @@ class TemplateReader {
     return absl::OkStatus();
   }
 
+  // Reads an object of `ringctl table describe`.
+  absl::Status AddDescribedTable(const YAML::Node& given) {
+    const auto row_of = [](const YAML::Node& object) {
+      DescribedRow row;
+      for (const auto& member : object) row[member.first.Scalar()] = member.second.Scalar();
+      return row;
+    };
+    std::vector<DescribedRow> indexes;
+    for (const auto& index : MemberOf(given, "indexes")) indexes.push_back(row_of(index));
+    const std::string name = MemberOf(given, "name").Scalar();
+    const absl::StatusOr<TableDescription> table = ParseDescription(row_of(given), indexes);
+    if (!table.ok()) return Keep(name, table.status());
+    WarnAbout(name)(
+        "the output of `ringctl table describe` has no capacity, tags, policy or point-in-time "
+        "recovery, so none is applied; `ringctl copy --no-items` also copies the first two");
+    return Keep(name, TemplateTable{name, PlanLike(*table)});
+  }
+
   absl::Status AddApiTable(const YAML::Node& given) {
+    if (MemberOf(given, "partition key").IsScalar()) return AddDescribedTable(given);
     const std::string name = MemberOf(Unwrapped(given), "TableName").Scalar();
+    if (!MemberOf(Unwrapped(given), "TableStatus").IsNull() &&
+        MemberOf(Unwrapped(given), "TimeToLiveSpecification").IsNull()) {
+      WarnAbout(name)(
+          "the output of DescribeTable has no time to live, tags, policy or point-in-time "
+          "recovery, "
+          "so none is applied; `ringctl table update --expiry` sets the time to live");
+    }
     return Add(name.empty() ? absl::StrCat("table ", tables_.size() + 1) : name,
                RequestOfApiTable(Unwrapped(given), values_));
   }

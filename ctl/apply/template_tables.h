@@ -1,5 +1,5 @@
 // Reads the tables of a CloudFormation, SAM or synthesized CDK template, a serverless.yml, a NoSQL
-// Workbench model, or the JSON of CreateTable or DescribeTable.
+// Workbench model, or the JSON of CreateTable, DescribeTable or `ringctl table describe`.
 #ifndef RINGLEADER_CTL_APPLY_TEMPLATE_TABLES_H_
 #define RINGLEADER_CTL_APPLY_TEMPLATE_TABLES_H_
 

@@ -1,4 +1,4 @@
-// ringctl copy: moves tables from a DynamoDB endpoint into the cluster.
+// ringctl copy: copies tables from a DynamoDB endpoint into the cluster, or within the cluster.
 #include <algorithm>
 #include <deque>
 #include <iostream>
@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "ctl/copy/local_copy.h"
 #include "ctl/copy/table_copy.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/output.h"
@@ -31,13 +32,15 @@ class CopyRun {
 
   absl::Status Add(const std::string& table) {
     const auto report = [this, table](absl::string_view kind, absl::string_view message) {
-      Report(kind, Labeled(table, message));
+      context_.Report(kind, Labeled(table, message));
     };
     TableCopy& copy = tables_.emplace_back(arguments_, source_, table, workers_, report);
     return Named(copy, copy.CheckSource());
   }
 
   absl::Status Run(client::Connection& connection) {
+    for (const TableCopy& table : tables_)
+      RETURN_IF_ERROR(Named(table, table.CheckIsNotSource(connection)));
     if (const absl::Status copied = Copy(connection); !copied.ok()) {
       for (TableCopy& table : tables_) table.Suspend();
       if (begun_ == 0 || arguments_.only_verifies()) return copied;
@@ -53,17 +56,13 @@ class CopyRun {
                                                       : table.Compare(/*lists_differences=*/true);
       if (summary.ok()) Print(Labeled(table.name(), *summary) + "\n");
       if (!summary.ok() && !worst.ok())
-        Report("difference", Named(table, summary.status()).message());
+        context_.Report("difference", Named(table, summary.status()).message());
       worst.Update(Named(table, summary.status()));
     }
     return worst;
   }
 
  private:
-  void Report(absl::string_view kind, absl::string_view message) const {
-    std::cerr << (context_.is_json() ? ErrorJson(kind, message) : absl::StrCat(message, "\n"));
-  }
-
   std::string Labeled(const std::string& table, absl::string_view text) const {
     return absl::StrCat(arguments_.copies_all ? table + ": " : "", text);
   }
@@ -140,16 +139,18 @@ class CopyRun {
     const std::string doubt = absl::StrCat(" at most; the end of ", round.unanchored,
                                            " shards is unknown until they get a write or close",
                                            MayCompare() ? "" : ", or --verify compares the tables");
-    Report("progress", absl::StrCat("following the stream: ", records_, " changes applied, ", lag,
-                                    " s behind", round.unanchored > 0 ? doubt : ""));
+    context_.Report("progress",
+                    absl::StrCat("following the stream: ", records_, " changes applied, ", lag,
+                                 " s behind", round.unanchored > 0 ? doubt : ""));
   }
 
   // Where the stream cannot show that nothing is missing, equal tables do.
   absl::StatusOr<bool> CompareUnanchored() {
     for (TableCopy* table : unanchored_) {
       if (compared_.contains(table->name())) continue;
-      Report("progress", Labeled(table->name(),
-                                 "comparing the tables, because the stream does not show its end"));
+      context_.Report(
+          "progress",
+          Labeled(table->name(), "comparing the tables, because the stream does not show its end"));
       const bool is_last = table->fruitless_searches() == kFruitlessSearchesMax;
       const absl::StatusOr<std::string> summary = table->Compare(is_last);
       if (!summary.ok() && (is_last || KindOf(summary.status()) != ErrorKind::kValidation))
@@ -220,11 +221,9 @@ void DefineCopySource(CLI::App& command, CopyArguments& arguments) {
   CLI::Option* all =
       command.add_flag("--all", arguments.copies_all, "Copy every table of the endpoint")
           ->excludes("source");
-  command
-      .add_option(
-          "--from", arguments.from.endpoint,
-          "The endpoint's URL. Its keys and region are read from SOURCE_AWS_* or else AWS_*")
-      ->required();
+  command.add_option("--from", arguments.from.endpoint,
+                     "The endpoint's URL. Its keys and region are read from SOURCE_AWS_* or else "
+                     "AWS_*. Without it, the source is a table of this cluster");
   command.add_flag("--aws-instance-role", arguments.from.aws.uses_instance_role,
                    "Use the EC2 instance's role if no other keys are configured");
   CLI::Option* exported =
@@ -243,15 +242,32 @@ void DefineCopySource(CLI::App& command, CopyArguments& arguments) {
       ->needs(exported);
 }
 
+// It must follow the options of a copy from an endpoint.
+void DefineLocalCopy(CLI::App& command, CopyArguments& arguments) {
+  for (const char* const name : {"--all", "--aws-instance-role", "--export", "--segments",
+                                 "--read-rate", "--follow", "--state", "--verify"})
+    command.get_option(name)->needs("--from");
+  command
+      .add_option("--key", arguments.key,
+                  "Within the cluster: the new table's partition key as name:type")
+      ->excludes("--from");
+  command.add_option("--sort", arguments.sort, "Its sort key as name:type")->needs("--key");
+  command
+      .add_flag("--no-items", arguments.omits_items,
+                "Within the cluster: create the table with the source's settings, but empty")
+      ->excludes("--from");
+}
+
 }  // namespace
 
 void AddCopyCommand(CLI::App& app, Context& context) {
-  CLI::App* command = app.add_subcommand(
-      "copy",
-      "Copy a table with its indexes and settings from a DynamoDB endpoint into this cluster");
+  CLI::App* command = app.add_subcommand("copy",
+                                         "Copy a table with its indexes and settings within this "
+                                         "cluster, or into it from a DynamoDB endpoint");
   auto arguments = std::make_shared<CopyArguments>();
-  command->add_option("source", arguments->source, "The table's name at the endpoint");
-  command->add_option("target", arguments->target, "Its name here; by default the same");
+  command->add_option("source", arguments->source, "The source table's name");
+  command->add_option("target", arguments->target,
+                      "The new table's name; with --from by default the same");
   DefineCopySource(*command, *arguments);
   command
       ->add_option("--parallel", arguments->parallel,
@@ -281,10 +297,15 @@ void AddCopyCommand(CLI::App& app, Context& context) {
                       "TARGET.copy-state. With --all, the folder of these files");
   command->add_flag("--verify", arguments->verifies,
                     "Compare the items of both tables. Without --follow, nothing is copied");
-  command->callback([&context, arguments] {
+  DefineLocalCopy(*command, *arguments);
+  command->callback([&context, arguments, command] {
     if (arguments->source.empty() && !arguments->copies_all)
       throw CLI::RequiredError("source or --all");
-    context.run = [&context, arguments] { return RunCopy(context, *arguments); };
+    const bool is_local = command->count("--from") == 0;
+    if (is_local && arguments->target.empty()) throw CLI::RequiredError("target or --from");
+    context.run = [&context, arguments, is_local] {
+      return (is_local ? CopyWithinCluster : RunCopy)(context, *arguments);
+    };
   });
 }
 

@@ -105,7 +105,7 @@ records::ReadBytes ExportLoad::ReadObject(const std::string& path) {
       absl::StatusOr<std::string> bytes = bucket_->GetRange(name, offset, kExportRangeBytes, &etag);
       if (bytes.ok()) offset += bytes->size();
       if (!absl::IsUnavailable(bytes.status()) ||
-          WaiterElapsed(began, SystemClock().Now()) > kCopyOutageMax)
+          WaiterElapsed(began, SystemClock().Now()) > kOutageMax)
         return bytes;
     }
   };

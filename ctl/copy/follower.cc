@@ -137,9 +137,8 @@ absl::Status StreamFollower::TakeMissing(const std::string& id, Shard& shard,
       created_at != 0 ? now - created_at > kStreamBacklogSecondsMax : !shard.is_listed;
   if (shard.is_closed && shard.open_at == 0 && has_expired) shard.reader.Finish();
   if (shard.missing_since == 0) shard.missing_since = now;
-  return std::chrono::duration<double>(now - shard.missing_since) > kCopyOutageMax
-             ? error
-             : absl::OkStatus();
+  return std::chrono::duration<double>(now - shard.missing_since) > kOutageMax ? error
+                                                                               : absl::OkStatus();
 }
 
 absl::StatusOr<uint64_t> StreamFollower::Read(const std::string& id, Shard& shard, bool confirms) {

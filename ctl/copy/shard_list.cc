@@ -17,7 +17,7 @@ absl::StatusOr<ShardList> ListShards(CopySource& source, const std::string& stre
     const absl::string_view stream = JsonAt(response, "StreamDescription");
     const std::string status = JsonTextAt(stream, "StreamStatus");
     if (status == "ENABLING") {
-      if (WaiterElapsed(began, SystemClock().Now()) > kCopyOutageMax)
+      if (WaiterElapsed(began, SystemClock().Now()) > kOutageMax)
         return MakeError(ErrorKind::kUnavailable, "the source's stream is still being enabled");
       BlockFor(std::chrono::milliseconds(500));
       continue;

@@ -237,7 +237,7 @@ absl::StatusOr<std::vector<model::Item>> CopySource::Fetch(const std::vector<mod
     const size_t before = left.size();
     RETURN_IF_ERROR(FetchSome(left, items));
     if (left.size() < before) advanced = SystemClock().Now();
-    if (WaiterElapsed(advanced, SystemClock().Now()) > kCopyOutageMax)
+    if (WaiterElapsed(advanced, SystemClock().Now()) > kOutageMax)
       return MakeError(ErrorKind::kThrottled, "the source leaves every key unprocessed");
   }
   return items;

@@ -12,12 +12,10 @@
 #include "common/aws/aws_client.h"
 #include "common/env/clock.h"
 #include "ctl/copy/pacer.h"
+#include "ctl/transfer/patience.h"
 #include "model/item.h"
 
 namespace ringleader::ctl {
-
-// A copy ends when the source or the cluster has been unavailable for this long.
-inline constexpr Duration kCopyOutageMax = std::chrono::minutes(5);
 
 inline constexpr double kBytesPerReadUnit = 4096;
 
@@ -50,7 +48,7 @@ class SourceEndpoint {
   // also outages once the source has answered, for up to `patience`. The error of a refusal has a
   // type; see IsRefusal.
   absl::StatusOr<std::string> Call(absl::string_view operation, absl::string_view members,
-                                   Duration patience = kCopyOutageMax);
+                                   Duration patience = kOutageMax);
   absl::StatusOr<std::vector<std::string>> ListTables();
   // Returns the seconds since 1970 by the source's clock, which also stamps its stream's records.
   double Now() const;
@@ -78,12 +76,12 @@ class CopySource {
       : endpoint_(endpoint), table_(std::move(table)) {}
 
   absl::StatusOr<std::string> Call(absl::string_view operation, absl::string_view members,
-                                   Duration patience = kCopyOutageMax) {
+                                   Duration patience = kOutageMax) {
     return endpoint_.Call(operation, members, patience);
   }
   // Adds the member TableName.
   absl::StatusOr<std::string> CallTable(absl::string_view operation, absl::string_view members = "",
-                                        Duration patience = kCopyOutageMax);
+                                        Duration patience = kOutageMax);
   // Returns those of the items that exist, in any order. The reads are consistent, and keep to the
   // rate. The keys must be distinct.
   absl::StatusOr<std::vector<model::Item>> Fetch(const std::vector<model::Item>& keys);

@@ -1,12 +1,14 @@
 #include "ctl/copy/table_copy.h"
 
 #include <algorithm>
+#include <cmath>
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "ctl/copy/verify.h"
 #include "ctl/frame/item_text.h"
+#include "ctl/transfer/import_files.h"
 
 namespace ringleader::ctl {
 namespace {
@@ -87,6 +89,26 @@ absl::Status TableCopy::CheckSource() {
   return source_.CallTable("Scan", R"("Limit":1,"Segment":0,"TotalSegments":1)").status();
 }
 
+// No address tells whether the endpoint is this cluster's. Without the right to describe the
+// target, a copy can only create it.
+absl::Status TableCopy::CheckIsNotSource(client::Connection& connection) const {
+  const absl::StatusOr<TableDescription> own = connection.DescribeTable(name_);
+  if (KindOf(own.status()) == ErrorKind::kTableNotFound ||
+      KindOf(own.status()) == ErrorKind::kPermissionDenied)
+    return absl::OkStatus();
+  RETURN_IF_ERROR(own.status());
+  if (name_ != source_.table() ||
+      std::llround(JsonNumberAt(described_, "CreationDateTime") * 1000) != own->created_ms)
+    return absl::OkStatus();
+  return MakeError(
+      ErrorKind::kValidation,
+      absl::StrCat(
+          "the source is the target: table ", name_,
+          " at --from was created in the same millisecond as the one here. Select the "
+          "target's cluster with --coordinators, or name another table. If this cluster is "
+          "a clone of the source, delete its table first"));
+}
+
 // Returns true if the target has items. The caller may lack the right to read it, so an error is
 // ignored.
 bool TableCopy::FindEarlierItems(client::Connection& connection) {
@@ -110,7 +132,7 @@ absl::Status TableCopy::OpenProgress() {
   std::filesystem::path path = arguments_.state;
   std::error_code ignored;
   if (arguments_.copies_all && !path.empty()) std::filesystem::create_directories(path, ignored);
-  if (path.empty() ? arguments_.follows : arguments_.copies_all) path /= name_ + ".copy-state";
+  if (path.empty() ? arguments_.follows : arguments_.copies_all) path /= name_ + kCopyStateSuffix;
   const auto began_at = static_cast<int64_t>(export_ != nullptr ? export_->time() : source_.Now());
   progress_.emplace(
       path.empty() ? "" : std::filesystem::absolute(path, ignored).string(),

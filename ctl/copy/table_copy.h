@@ -30,6 +30,10 @@ struct CopyArguments {
   uint32_t idle_seconds = 0;
   bool verifies = false;
   std::string state;
+  // Only within the cluster.
+  std::string key;
+  std::string sort;
+  bool omits_items = false;
 
   bool only_verifies() const { return verifies && !follows; }
 };
@@ -50,6 +54,8 @@ class TableCopy {
 
   // Makes each kind of call that the copy will need of the source. It changes nothing.
   absl::Status CheckSource();
+  // Refuses a table that would overwrite itself with its own scan. It must follow CheckSource.
+  absl::Status CheckIsNotSource(client::Connection& connection) const;
   // Creates or finds the target, and reads the state file. `connection` must outlive the object.
   absl::Status Begin(client::Connection& connection);
   // Scans for a few seconds, or loads the whole export.

@@ -5,21 +5,13 @@
 #include "absl/strings/str_cat.h"
 #include "client/await.h"
 #include "common/base/status.h"
-#include "ctl/copy/source.h"
 #include "ctl/frame/item_text.h"
+#include "ctl/transfer/patience.h"
 
 namespace ringleader::ctl {
 namespace {
 
-constexpr int kTargetPauseStepsMax = 4;
 constexpr size_t kTargetReadsMax = 32;
-
-// A write of a whole item may be repeated after an unknown outcome.
-bool MayPassAtTarget(const absl::Status& status) {
-  const ErrorKind kind = KindOf(status);
-  return MayBeOverload(status) || kind == ErrorKind::kUnavailable ||
-         kind == ErrorKind::kTransactionConflict || kind == ErrorKind::kTableInUse;
-}
 
 template <typename Element>
 std::vector<Element> SliceFrom(const std::vector<Element>& all, size_t start, size_t size) {
@@ -35,16 +27,6 @@ Item CopyTarget::KeyOf(const Item& item) const {
     if (table_.key.Contains(attribute.name)) key.Set(attribute.name, attribute.value);
   }
   return key;
-}
-
-absl::Status CopyTarget::Insist(const std::function<absl::Status()>& attempt) {
-  const Instant began = SystemClock().Now();
-  for (int failures = 1;; ++failures) {
-    absl::Status status = attempt();
-    if (!MayPassAtTarget(status) || WaiterElapsed(began, SystemClock().Now()) > kCopyOutageMax)
-      return status;
-    WaitBeforeAttempt(std::min(failures, kTargetPauseStepsMax));
-  }
 }
 
 std::vector<absl::Status> CopyTarget::Send(const std::vector<BatchEntry>& entries) {
@@ -82,7 +64,7 @@ absl::Status CopyTarget::WriteOnce(std::vector<BatchEntry>& entries) {
       ASSIGN_OR_RETURN(const bool is_admitted, admit_(entries[i].item));
       if (is_admitted) results[i] = MakeError(ErrorKind::kTableInUse, results[i].message());
     }
-    if (worst.ok() || MayPassAtTarget(worst)) {
+    if (worst.ok() || MayPass(worst)) {
       worst = MakeError(KindOf(results[i]),
                         absl::StrCat("writing ", ItemText(KeyOf(entries[i].item), false), " into ",
                                      table_.name, ": ", results[i].message()));
@@ -94,13 +76,14 @@ absl::Status CopyTarget::WriteOnce(std::vector<BatchEntry>& entries) {
   return worst;
 }
 
+// A write of a whole item may be repeated after an unknown outcome.
 absl::Status CopyTarget::Write(std::vector<BatchEntry> entries) {
   // The limit on an outage starts again after each attempt that has made progress.
   while (!entries.empty()) {
     RETURN_IF_ERROR(Insist([&] {
       const size_t before = entries.size();
       const absl::Status status = WriteOnce(entries);
-      return MayPassAtTarget(status) && entries.size() < before ? absl::OkStatus() : status;
+      return MayPass(status) && entries.size() < before ? absl::OkStatus() : status;
     }));
   }
   return absl::OkStatus();

@@ -45,8 +45,6 @@ class CopyTarget {
   absl::StatusOr<QueryPage> Scan(const QueryOptions& options);
 
  private:
-  // Repeats `attempt` while its error may pass.
-  static absl::Status Insist(const std::function<absl::Status()>& attempt);
   // Stops sending at the first failure. Returns the outcomes of the entries that it has sent.
   std::vector<absl::Status> Send(const std::vector<BatchEntry>& entries);
   // Keeps the entries that have failed or were not sent.

@@ -1,6 +1,9 @@
 #include "ctl/frame/context.h"
 
+#include <iostream>
+
 #include "absl/strings/str_cat.h"
+#include "ctl/frame/output.h"
 
 namespace ringleader::ctl {
 namespace {
@@ -22,6 +25,14 @@ absl::StatusOr<std::unique_ptr<client::Connection>> OpenConnection(const Context
 }
 
 }  // namespace
+
+void Context::Report(absl::string_view kind, absl::string_view message) const {
+  std::cerr << (is_json() ? ErrorJson(kind, message) : absl::StrCat(message, "\n"));
+}
+
+void Context::Warn(absl::string_view message) const {
+  Report("warning", absl::StrCat("warning: ", message));
+}
 
 // Only the wait for a ticket can fail.
 std::unique_ptr<client::Connection> Context::Connect() const {

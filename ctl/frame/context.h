@@ -34,6 +34,10 @@ struct Context {
   int error_exit_code = 1;
 
   bool is_json() const { return output == "json"; }
+  // Writes a line to standard error, or with JSON output an object whose "error" is `kind`.
+  void Report(absl::string_view kind, absl::string_view message) const;
+  void Warn(absl::string_view message) const;
+
   // For administration: does not wait for the map.
   std::unique_ptr<client::Connection> Connect() const;
   // For data: waits for the map.
@@ -59,6 +63,9 @@ void AddItemCommands(CLI::App& app, Context& context);
 void AddKeyValueCommands(CLI::App& app, Context& context);
 void AddLockCommand(CLI::App& app, Context& context);
 void AddSqlCommand(CLI::App& app, Context& context);
+void AddHistoryCommands(CLI::App& app, Context& context);
+// Must follow the commands that add the groups `table` and `kv`.
+void AddEmptyCommands(CLI::App& app, Context& context);
 void AddStreamCommands(CLI::App& app, Context& context);
 void AddWatchCommand(CLI::App& app, Context& context);
 void AddTransferCommands(CLI::App& app, Context& context);

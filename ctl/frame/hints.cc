@@ -31,12 +31,6 @@ std::string KeyAttributeText(const model::KeyAttribute& key) {
   return absl::StrCat("\"", key.name, "\" (", type, ")");
 }
 
-std::string KeyHint(const model::KeySchema& key, absl::string_view table) {
-  return absl::StrCat(
-      "Table ", table, " has the partition key ", KeyAttributeText(key.partition),
-      key.sort.has_value() ? " and the sort key " + KeyAttributeText(*key.sort) : "", ".");
-}
-
 std::string ExpressionHint(absl::string_view message) {
   if (const auto word = TextAfter(message, "; reserved keyword: "); !word.empty()) {
     return absl::StrCat("Write #", word, " in the expression and add --name '#", word, "=", word,
@@ -56,6 +50,12 @@ std::string ExpressionHint(absl::string_view message) {
 }
 
 }  // namespace
+
+std::string KeyHint(const model::KeySchema& key, absl::string_view table) {
+  return absl::StrCat(
+      "Table ", table, " has the partition key ", KeyAttributeText(key.partition),
+      key.sort.has_value() ? " and the sort key " + KeyAttributeText(*key.sort) : "", ".");
+}
 
 std::optional<model::KeySchema> KnownKey(client::Connection& connection, absl::string_view table) {
   std::optional<model::KeySchema> key;

@@ -10,6 +10,9 @@
 
 namespace ringleader::ctl {
 
+// Returns a sentence that names the table's key attributes and their types.
+std::string KeyHint(const model::KeySchema& key, absl::string_view table);
+
 // Returns the key of `table` from the connection's copy of the cluster map, without a request.
 std::optional<model::KeySchema> KnownKey(client::Connection& connection, absl::string_view table);
 

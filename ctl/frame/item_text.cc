@@ -1,5 +1,6 @@
 #include "ctl/frame/item_text.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -26,8 +27,8 @@ std::string ItemText(const model::Item& item, bool is_dynamodb_json) {
 }
 
 absl::StatusOr<model::KeyAttribute> ParseKeyAttribute(absl::string_view text) {
-  const std::pair<absl::string_view, absl::string_view> parts =
-      absl::StrSplit(text, absl::MaxSplits(':', 1));
+  const size_t colon = std::min(text.rfind(':'), text.size());  // a name may have colons too
+  const std::pair parts(text.substr(0, colon), absl::ClippedSubstr(text, colon + 1));
   model::KeyAttribute attribute{.name = std::string(parts.first)};
   const absl::string_view type = parts.second.empty() ? "S" : parts.second;
   const bool is_key_type = type == "S" || type == "N" || type == "B";

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "absl/strings/ascii.h"
+#include "absl/time/time.h"
 #include "common/base/check.h"
 #include "google/protobuf/util/json_util.h"
 #include "model/json/writer.h"
@@ -79,6 +80,11 @@ std::string MessageJson(const google::protobuf::Message& message) {
 
 std::string ErrorJson(absl::string_view kind, absl::string_view message) {
   return model::JsonWriter::Spaced().Text("error", kind).Text("message", message).Line();
+}
+
+std::string MillisecondTimeText(int64_t time_us) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMicros(time_us),
+                          absl::UTCTimeZone());
 }
 
 void Print(absl::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }

@@ -2,6 +2,7 @@
 #ifndef RINGLEADER_CTL_FRAME_OUTPUT_H_
 #define RINGLEADER_CTL_FRAME_OUTPUT_H_
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,9 @@ std::string MessageJson(const google::protobuf::Message& message);
 
 // Returns {"error": kind, "message": message} on one line.
 std::string ErrorJson(absl::string_view kind, absl::string_view message);
+
+// Returns a time such as 2026-01-31T12:00:00.000Z.
+std::string MillisecondTimeText(int64_t time_us);
 
 void Print(absl::string_view text);
 

@@ -17,8 +17,8 @@ constexpr uint64_t kBarWidth = 30;
 
 }  // namespace
 
-ProgressBar::ProgressBar(uint64_t bytes_total)
-    : bytes_total_(bytes_total), is_terminal_(isatty(STDERR_FILENO) == 1) {}
+ProgressBar::ProgressBar(uint64_t bytes_total, const char* label)
+    : bytes_total_(bytes_total), label_(label), is_terminal_(isatty(STDERR_FILENO) == 1) {}
 
 void ProgressBar::Show(uint64_t items, uint64_t bytes) {
   if (!is_terminal_ || bytes < next_at_) return;
@@ -28,7 +28,7 @@ void ProgressBar::Show(uint64_t items, uint64_t bytes) {
     const uint64_t done = std::min(kBarWidth * bytes / bytes_total_, kBarWidth);
     bar = absl::StrCat("[", std::string(done, '#'), std::string(kBarWidth - done, ' '), "] ");
   }
-  std::cerr << "\r" << bar << items << " items written" << std::flush;
+  std::cerr << "\r" << bar << items << " " << label_ << std::flush;
 }
 
 void ProgressBar::End() {

@@ -9,7 +9,7 @@ namespace ringleader::ctl {
 class ProgressBar {
  public:
   // Without a total, only the number of items is shown.
-  explicit ProgressBar(uint64_t bytes_total = 0);
+  explicit ProgressBar(uint64_t bytes_total = 0, const char* label = "items written");
   ~ProgressBar() { End(); }
   ProgressBar(const ProgressBar&) = delete;
   ProgressBar& operator=(const ProgressBar&) = delete;
@@ -19,6 +19,7 @@ class ProgressBar {
 
  private:
   const uint64_t bytes_total_;
+  const char* const label_;
   const bool is_terminal_;
   uint64_t next_at_ = 0;
 };

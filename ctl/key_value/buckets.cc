@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "ctl/frame/context.h"
+#include "ctl/frame/hints.h"
 #include "ctl/frame/interruption.h"
 #include "ctl/frame/output.h"
 #include "ctl/key_value/lock_table.h"
@@ -99,6 +100,11 @@ absl::Status GetKey(Context& context, const BucketHandle& bucket,
 absl::Status DeleteKey(Context& context, const BucketHandle& bucket,
                        const BucketArguments& arguments) {
   if (!arguments.is_prefix) return bucket.Delete(arguments.key, arguments.if_version);
+  if (arguments.key.empty()) {
+    return MakeError(ErrorKind::kValidation,
+                     absl::StrCat("the prefix is empty; to delete all keys, run `ringctl kv empty ",
+                                  bucket.name(), "`"));
+  }
   ASSIGN_OR_RETURN(const uint64_t deleted, bucket.DeletePrefix(arguments.key));
   return PrintCount(context, "deleted", deleted);
 }
@@ -232,9 +238,12 @@ CLI::App* BucketCommands::Add(const char* name, decltype(&PutKey) run, const cha
     context.run = [&context, arguments, run, creates]() -> absl::Status {
       std::optional<Interruption> interruption;
       ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
+      const bool is_new = !KnownKey(*connection, arguments->bucket).has_value();
       ASSIGN_OR_RETURN(const BucketHandle bucket,
                        creates ? connection->OpenBucket(arguments->bucket, {arguments->is_ordered})
                                : connection->OpenExistingBucket(arguments->bucket));
+      if (creates && is_new && run != &CreateBucket)
+        context.Warn(absl::StrCat("the bucket ", bucket.name(), " did not exist, and was created"));
       if (run == &WatchKey || run == &KeepKey) interruption.emplace();
       return run(context, bucket, *arguments);
     };

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "ctl/frame/cluster_facts.h"
 #include "ctl/frame/interruption.h"
 #include "ctl/frame/output.h"
 #include "ctl/key_value/value_output.h"
@@ -18,6 +19,7 @@ struct LockTableArguments {
   std::string name;
   LockBreakOptions breaking;
   uint32_t unused_s = 3600;
+  int64_t now_ms = 0;  // by the cluster's clock, which holders also use, from before the read
 };
 
 std::string LockTimeText(int64_t time_ms) {
@@ -26,9 +28,8 @@ std::string LockTimeText(int64_t time_ms) {
 }
 
 // A holder that has not renewed for its term has most likely died.
-const char* LockStateText(const LockState& lock) {
+const char* LockStateText(const LockState& lock, int64_t now_ms) {
   if (!lock.holder.has_value()) return lock.is_broken ? "broken" : "free";
-  const int64_t now_ms = SystemClock().WallMicros() / 1000;
   return lock.holder->renewed_ms < now_ms - lock.term.count() ? "expired" : "held";
 }
 
@@ -38,9 +39,9 @@ void AddLockClient(model::JsonWriter& json, const LockClient& client) {
   json.Integer("renewed_ms", client.renewed_ms).End();
 }
 
-std::string LockJson(const LockState& lock) {
+std::string LockJson(const LockState& lock, int64_t now_ms) {
   auto json = model::JsonWriter::Spaced();
-  json.Text("name", lock.name).Text("state", LockStateText(lock));
+  json.Text("name", lock.name).Text("state", LockStateText(lock, now_ms));
   json.Text("token", absl::StrCat(lock.token));
   if (lock.holder.has_value()) {
     AddValue(json.Object("holder").Integer("term_ms", lock.term.count()), lock.value);
@@ -55,14 +56,15 @@ std::string LockClientText(const LockClient& client) {
   return client.name.empty() ? "-" : OnOneLine(client.name);
 }
 
-absl::Status ListLocks(Context& context, const LockTable& locks, const LockTableArguments&) {
+absl::Status ListLocks(Context& context, const LockTable& locks,
+                       const LockTableArguments& arguments) {
   ASSIGN_OR_RETURN(const std::vector<LockState> listed, locks.List());
   Table table({"name", "state", "token", "holder", "since", "waiters"});
   for (const LockState& lock : listed) {
-    if (context.is_json()) Print(LockJson(lock));
+    if (context.is_json()) Print(LockJson(lock, arguments.now_ms));
     const LockClient holder = lock.holder.value_or(LockClient());
-    table.Add({OnOneLine(lock.name), LockStateText(lock), absl::StrCat(lock.token),
-               LockClientText(holder), LockTimeText(holder.since_ms),
+    table.Add({OnOneLine(lock.name), LockStateText(lock, arguments.now_ms),
+               absl::StrCat(lock.token), LockClientText(holder), LockTimeText(holder.since_ms),
                absl::StrCat(lock.waiters.size())});
   }
   return PrintNow(context.is_json() ? "" : table.Text());
@@ -71,8 +73,9 @@ absl::Status ListLocks(Context& context, const LockTable& locks, const LockTable
 absl::Status ShowLock(Context& context, const LockTable& locks,
                       const LockTableArguments& arguments) {
   ASSIGN_OR_RETURN(const LockState lock, locks.Inspect(arguments.name));
-  if (context.is_json()) return PrintNow(LockJson(lock));
-  Print(absl::StrCat(OnOneLine(lock.name), ": ", LockStateText(lock), ", token ", lock.token));
+  if (context.is_json()) return PrintNow(LockJson(lock, arguments.now_ms));
+  Print(absl::StrCat(OnOneLine(lock.name), ": ", LockStateText(lock, arguments.now_ms), ", token ",
+                     lock.token));
   if (lock.holder.has_value()) {
     Print(absl::StrCat(", term ", absl::FormatDuration(absl::FromChrono(lock.term)),
                        lock.value.empty() ? "" : ", value ", OnOneLine(lock.value)));
@@ -146,6 +149,7 @@ void AddLockTableCommands(CLI::App& app, Context& context) {
             run == &WatchLock ? connection->OpenLocks(arguments->table)
                               : connection->OpenExistingLocks(arguments->table);
         if (run == &WatchLock) interruption.emplace();
+        arguments->now_ms = ClusterMicros(*connection) / 1000;
         if (locks.ok()) return run(context, *locks, *arguments);
         if (KindOf(locks.status()) != ErrorKind::kTableNotFound) return locks.status();
         return MakeError(ErrorKind::kTableNotFound,

@@ -1,9 +1,14 @@
 // ringctl put|get|update|delete|query|scan|search.
+#include <unistd.h>
+
 #include <charconv>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "client/protocol/table_description.h"
 #include "common/base/status.h"
+#include "ctl/frame/bucket_text.h"
+#include "ctl/frame/cluster_facts.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/hints.h"
 #include "ctl/frame/item_text.h"
@@ -86,6 +91,15 @@ void PrintItem(const model::Item& item, const ItemArguments& arguments) {
   Print(ItemText(item, arguments.is_dynamodb_json) + "\n");
 }
 
+// Returns the schema by which a bucket's values are shown as text, or an empty one. Only a terminal
+// gets text, because a program that reads the output needs the values' types.
+model::TableSchema ShownSchema(const Context& context, client::Connection& connection,
+                               const ItemArguments& arguments) {
+  if (context.is_json() || arguments.is_dynamodb_json || isatty(STDOUT_FILENO) == 0) return {};
+  const auto table = FindTable(connection, arguments.table);
+  return table.ok() ? client::SchemaOf(*table) : model::TableSchema();
+}
+
 absl::Status WriteStatus(const absl::Status& status, const ItemArguments& arguments) {
   if (const auto item = FailedItem(status); item.has_value()) {
     return MakeError(KindOf(status), absl::StrCat(status.message(), "; the item is ",
@@ -123,7 +137,7 @@ absl::Status RunGet(const Context& context, const ItemArguments& arguments) {
   const auto result = connection->Get(arguments.table, key, options);
   if (!result.ok()) return WithHint(*connection, result.status(), arguments.table);
   if (!result->found) return MakeError(ErrorKind::kNotFound, "there is no such item");
-  PrintItem(result->item, arguments);
+  PrintItem(WithTextValue(ShownSchema(context, *connection, arguments), result->item), arguments);
   return absl::OkStatus();
 }
 
@@ -131,13 +145,14 @@ absl::Status RunGet(const Context& context, const ItemArguments& arguments) {
 absl::Status RunQuery(const Context& context, const ItemArguments& arguments, bool is_scan) {
   ASSIGN_OR_RETURN(QueryOptions options, QueryOptionsOf(arguments));
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
+  const model::TableSchema shown = ShownSchema(context, *connection, arguments);
   uint64_t printed = 0;
   while (true) {
-    const auto page = is_scan ? connection->Scan(arguments.table, options)
-                              : connection->Query(arguments.table, options);
+    auto page = is_scan ? connection->Scan(arguments.table, options)
+                        : connection->Query(arguments.table, options);
     if (!page.ok()) return WithHint(*connection, page.status(), arguments.table);
-    for (const model::Item& item : page->items) {
-      PrintItem(item, arguments);
+    for (model::Item& item : page->items) {
+      PrintItem(WithTextValue(shown, std::move(item)), arguments);
       if (++printed == arguments.limit) return absl::OkStatus();
     }
     if (page->last_key.empty()) return absl::OkStatus();

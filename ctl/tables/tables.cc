@@ -9,7 +9,7 @@
 #include "ctl/frame/context.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
-#include "ctl/tables/table_text.h"
+#include "ctl/frame/table_text.h"
 
 namespace ringleader::ctl {
 namespace {

@@ -8,9 +8,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/protocol/table_description.h"
 #include "common/env/file_system.h"
 #include "common/env/system_calls.h"
+#include "ctl/frame/bucket_text.h"
+#include "ctl/frame/cluster_facts.h"
 #include "ctl/frame/context.h"
+#include "ctl/frame/durations.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
 #include "model/json/writer.h"
@@ -25,9 +29,17 @@ constexpr size_t kPositionBytesMax = 1 << 20;
 struct WatchArguments {
   std::string table;
   std::string from = "latest";
+  std::string key;
   std::string position_file;
   bool stops_at_end = false;
   bool is_dynamodb_json = false;
+};
+
+// The records that are printed, and how.
+struct WatchView {
+  int64_t since_us = 0;
+  Item key;                   // empty: all
+  model::TableSchema schema;  // empty if a bucket's values stay binary
 };
 
 absl::Status PositionFileError(absl::string_view action, const std::string& path,
@@ -73,9 +85,9 @@ absl::string_view EventOf(const StreamRecord& record) {
   return record.kind == StreamRecord::Kind::kModify ? "MODIFY" : "REMOVE";
 }
 
-std::string RecordLine(const StreamRecord& record, bool is_json, bool is_dynamodb_json) {
-  const std::string time = absl::FormatTime(
-      "%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMicros(record.time_us), absl::UTCTimeZone());
+std::string RecordLine(const StreamRecord& record, const WatchView& view, bool is_json,
+                       bool is_dynamodb_json) {
+  const std::string time = MillisecondTimeText(record.time_us);
   auto json = model::JsonWriter::Spaced();
   json.Text("time", time).Text("event", EventOf(record)).Boolean("expired", record.expired);
   json.Text("shard", absl::StrCat(record.shard)).Text("sequence", absl::StrCat(record.sequence));
@@ -84,7 +96,7 @@ std::string RecordLine(const StreamRecord& record, bool is_json, bool is_dynamod
        {std::pair{"key", &record.key}, std::pair{"old", &record.old_item},
         std::pair{"new", &record.new_item}}) {
     if (item->empty()) continue;
-    const std::string text = ItemText(*item, is_dynamodb_json);
+    const std::string text = ItemText(WithTextValue(view.schema, *item), is_dynamodb_json);
     json.Raw(name, text);
     absl::StrAppend(&line, "  ", name, " ", text);
   }
@@ -94,7 +106,7 @@ std::string RecordLine(const StreamRecord& record, bool is_json, bool is_dynamod
 // The position is saved after the records are printed, so a crash can repeat records but not lose
 // them.
 absl::Status FollowStream(const Context& context, const WatchArguments& arguments,
-                          StreamReader& reader) {
+                          const WatchView& view, StreamReader& reader) {
   std::string saved;
   for (bool is_over = false;;) {
     if (reader.position() != saved) {
@@ -110,7 +122,8 @@ absl::Status FollowStream(const Context& context, const WatchArguments& argument
       continue;
     }
     for (const StreamRecord& record : page->records) {
-      Print(RecordLine(record, context.is_json(), arguments.is_dynamodb_json));
+      if (record.time_us < view.since_us || (!view.key.empty() && record.key != view.key)) continue;
+      Print(RecordLine(record, view, context.is_json(), arguments.is_dynamodb_json));
     }
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) return WatchOutputError();
     if (page->ended) std::cerr << "ringctl: the stream is disabled and has no more records\n";
@@ -119,13 +132,40 @@ absl::Status FollowStream(const Context& context, const WatchArguments& argument
   }
 }
 
+// The stream of a deleted table can still be read, so only --key needs the table.
+absl::StatusOr<WatchView> ViewOfWatch(const Context& context, const WatchArguments& arguments,
+                                      client::Connection& connection, bool resumes) {
+  WatchView view;
+  if (!resumes && arguments.from != "latest" && arguments.from != "oldest") {
+    ASSIGN_OR_RETURN(const absl::Time since,
+                     ParseMoment("--from", arguments.from, ClusterMicros(connection)));
+    view.since_us = absl::ToUnixMicros(since);
+  }
+  const bool shows_text = !context.is_json() && !arguments.is_dynamodb_json;
+  if (!shows_text && arguments.key.empty()) return view;
+  const absl::StatusOr<coordinator::v1::Table> table = FindTable(connection, arguments.table);
+  if (table.ok() && shows_text) view.schema = client::SchemaOf(*table);
+  if (arguments.key.empty()) return view;
+  RETURN_IF_ERROR(table.status());
+  ASSIGN_OR_RETURN(view.key, ParseKeyOf(client::SchemaOf(*table), arguments.key));
+  return view;
+}
+
+std::string CheckWatchStart(const std::string& from) {
+  return from == "latest" || from == "oldest" || ParseMoment("", from, 0).ok()
+             ? ""
+             : from + " is not latest, oldest, an age such as 10m or a UTC time";
+}
+
 absl::Status RunWatch(const Context& context, const WatchArguments& arguments) {
   StreamOptions options;
   if (arguments.from == "latest") options.start = StreamOptions::Start::kLatest;
   ASSIGN_OR_RETURN(options.position, LoadWatchPosition(arguments.position_file));
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   ASSIGN_OR_RETURN(const auto reader, connection->OpenStream(arguments.table, options));
-  return FollowStream(context, arguments, *reader);
+  ASSIGN_OR_RETURN(const WatchView view,
+                   ViewOfWatch(context, arguments, *connection, !options.position.empty()));
+  return FollowStream(context, arguments, view, *reader);
 }
 
 }  // namespace
@@ -136,9 +176,12 @@ void AddWatchCommand(CLI::App& app, Context& context) {
   command->add_option("table", arguments->table, "The table's name")->required();
   command
       ->add_option("--from", arguments->from,
-                   "Where to start: latest (changes from now on) or oldest (the last 24 hours)")
-      ->check(CLI::IsMember({"latest", "oldest"}))
+                   "Where to start: latest (changes from now on), oldest (the last 24 hours), an "
+                   "age such as 10m, or a UTC time")
+      ->check(CheckWatchStart)
       ->capture_default_str();
+  command->add_option("--key", arguments->key,
+                      "Print only the changes of this item: its key as JSON, or a single value");
   command->add_option("--position-file", arguments->position_file,
                       "Resume at the position in this file if it exists, and keep it up to date");
   command->add_flag("--once", arguments->stops_at_end,

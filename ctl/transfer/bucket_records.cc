@@ -4,11 +4,11 @@
 
 #include "client/key_value/bucket_items.h"
 #include "common/base/status.h"
+#include "ctl/frame/bucket_text.h"
 
 namespace ringleader::ctl {
 namespace {
 
-using key_value::kBucketExpiry;
 using key_value::kBucketKey;
 using key_value::kBucketPartition;
 using key_value::kBucketPartitionValue;
@@ -31,6 +31,13 @@ class BucketRecordReader : public records::RecordReader {
     Item& item = *record.item;
     const AttributeValue partition = AttributeValue::String(kBucketPartitionValue);
     const AttributeValue* const given = item.Find(kBucketPartition);
+    // It may be a table of its own with these keys, so the record is stored as it is.
+    if (given != nullptr && is_ordered_ && *given != partition &&
+        !std::exchange(has_warned_of_partition_, true)) {
+      warn_(record.line,
+            "the record's attribute 'bucket' is not \"keys\", so `ringctl kv` and the clients of "
+            "this bucket will not find its key; rename that attribute, and import it again");
+    }
     if (given == nullptr && is_ordered_) item.Set(kBucketPartition, partition);
     if (given != nullptr && !is_ordered_ && *given == partition) item.Erase(kBucketPartition);
     const bool lacks_value =
@@ -44,22 +51,15 @@ class BucketRecordReader : public records::RecordReader {
   const bool is_ordered_;
   const decltype(records::ReadOptions::warn) warn_;
   bool has_warned_ = false;
+  bool has_warned_of_partition_ = false;
 };
 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<records::RecordReader>> OpenRecordsFor(
     const model::TableSchema& schema, records::ReadBytes input, records::ReadOptions options) {
-  const auto is_text = [](const model::KeyAttribute& key, const char* name) {
-    return key.name == name && key.type == model::AttributeType::kString;
-  };
-  const model::KeySchema& key = schema.key;
-  const bool is_ordered = key.sort.has_value();
-  // Without the expiry attribute, it may be another table with such a key, such as an index of S3.
-  const bool is_bucket = schema.expiry_attribute == kBucketExpiry &&
-                         is_text(key.sort.value_or(key.partition), kBucketKey) &&
-                         (!is_ordered || is_text(key.partition, kBucketPartition));
-  if (!is_bucket) return records::OpenRecords(std::move(input), std::move(options));
+  if (!IsBucket(schema)) return records::OpenRecords(std::move(input), std::move(options));
+  const bool is_ordered = schema.key.sort.has_value();
   options.partition_key = kBucketKey;
   options.sort_key.clear();
   options.value_column = kBucketValue;

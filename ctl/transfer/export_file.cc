@@ -12,6 +12,7 @@
 #include "common/env/text_file.h"
 #include "ctl/frame/interruption.h"
 #include "ctl/frame/item_text.h"
+#include "ctl/transfer/import_files.h"
 #include "jobs/formats/compression.h"
 #include "jobs/formats/csv_row.h"
 #include "model/item_codec.h"
@@ -148,7 +149,7 @@ std::string ExportFile::EndIncomplete(uint64_t items) {
   if (has_failed_ || items == 0) return Outcome();
   const bool keeps_old =
       file_ != nullptr && !file_->is_stream() && file_system_.Exists(path_).value_or(true);
-  const std::string written = keeps_old ? file_->Divert(".incomplete") : path_;
+  const std::string written = keeps_old ? file_->Divert(kIncompleteSuffix) : path_;
   if (const absl::Status ended = End(); !ended.ok()) return std::string(ended.message());
   return absl::StrCat(keeps_old ? path_ + " was not changed; " : "", items,
                       " items were written to ", written, ", which is incomplete");

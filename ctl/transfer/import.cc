@@ -7,6 +7,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/mutex.h"
+#include "ctl/transfer/patience.h"
 #include "ctl/transfer/write_window.h"
 #include "model/codec/key_codec.h"
 
@@ -26,6 +27,10 @@ std::string OrderingKeyOf(const model::Item& item, const model::KeySchema& schem
     model::AppendKeyComponent(*value, &key);
   }
   return key;
+}
+
+bool IsTransientWrite(const absl::Status& status) {
+  return MayBeOverload(status) || KindOf(status) == ErrorKind::kUnavailable;
 }
 
 // The writes in progress. The reader's thread calls the public methods.
@@ -74,6 +79,7 @@ class Writes {
     uint64_t puts = 0;
     uint64_t deletes = 0;
     bool is_repetition = false;
+    std::optional<Instant> failing_since;
   };
   using WritePointer = std::shared_ptr<Write>;
 
@@ -126,7 +132,7 @@ class Writes {
     has_unknown_outcome_ |= KindOf(status) == ErrorKind::kUnknownOutcome;
     const bool may_repeat = (!write->is_repetition && ticket.was_widened) ||
                             counts_.written + counts_.deleted > successes_before;
-    if (MayBeOverload(status) && may_repeat) {
+    if ((MayBeOverload(status) && may_repeat) || IsWorthWaiting(*write, status)) {
       write->is_repetition = true;
       failed_.push_back(write);
       return nullptr;
@@ -143,14 +149,27 @@ class Writes {
     failed_.push_back(std::move(next));
     return nullptr;
   }
+  // Once one write has waited in vain, no other waits, so that a lost partition ends the import.
+  bool IsWorthWaiting(Write& write, const absl::Status& status)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (!IsTransientWrite(status)) return false;
+    const Instant now = SystemClock().Now();
+    if (!write.failing_since.has_value()) write.failing_since = now;
+    has_waited_in_vain_ |= WaiterElapsed(*write.failing_since, now) >= options_.patience;
+    if (has_waited_in_vain_) return false;
+    if (!std::exchange(has_waited_, true)) options_.on_waiting(status);
+    return true;
+  }
+
   void Count(const Write& write, const absl::Status& status) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (status.ok()) {
+      if (write.puts > 0) options_.on_written(write.key);
       counts_.written += write.puts;
       counts_.deleted += write.deletes;
       return;
     }
     counts_.failed += write.puts + write.deletes;
-    if (MayBeOverload(status) || KindOf(status) == ErrorKind::kUnavailable) {
+    if (IsTransientWrite(status)) {
       counts_.failed_transiently += write.puts + write.deletes;
       counts_.transient_kind = KindOf(status);
     }
@@ -169,6 +188,8 @@ class Writes {
   absl::flat_hash_map<std::string, WritePointer> waiting_ ABSL_GUARDED_BY(mutex_);
   size_t waiting_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool has_unknown_outcome_ ABSL_GUARDED_BY(mutex_) = false;
+  bool has_waited_in_vain_ ABSL_GUARDED_BY(mutex_) = false;
+  bool has_waited_ ABSL_GUARDED_BY(mutex_) = false;
   ImportCounts counts_ ABSL_GUARDED_BY(mutex_);
 };
 

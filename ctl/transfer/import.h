@@ -4,8 +4,9 @@
 // record of a key is written at a time, so the last one wins. Of those that wait meanwhile only the
 // newest is written, and the others count as it does.
 //
-// A write that fails for overload is repeated once if it was in a widened WriteWindow, and again
-// whenever other writes have succeeded meanwhile.
+// A write that fails for overload or an outage is repeated for `patience`. After an overload it is
+// also repeated once if it was in a widened WriteWindow, and whenever other writes have succeeded
+// meanwhile.
 #ifndef RINGLEADER_CTL_TRANSFER_IMPORT_H_
 #define RINGLEADER_CTL_TRANSFER_IMPORT_H_
 
@@ -14,6 +15,7 @@
 #include <functional>
 #include <string>
 
+#include "common/env/clock.h"
 #include "jobs/formats/record_reader.h"
 #include "ringleader/client.h"
 
@@ -38,6 +40,11 @@ struct ImportOptions {
   std::function<void(const ImportCounts& counts)> progress = [](const ImportCounts&) {};
   std::chrono::milliseconds slow_after{1000};
   model::TableSchema schema = {};  // of the target
+  Duration patience{0};
+  // These two are called like `report`: with the first error for which the import waits, and with
+  // the key of each item that was written.
+  std::function<void(const absl::Status& cause)> on_waiting = [](const absl::Status&) {};
+  std::function<void(absl::string_view key)> on_written = [](absl::string_view) {};
 };
 
 // Reads all records, waits for every write, and adds to `counts`. Returns the reader's error, if

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -20,6 +21,8 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr size_t kFileChunkBytes = 64 << 10;
+constexpr auto kLeftoverSuffixes =
+    std::to_array<absl::string_view>({kIncompleteSuffix, kCopyStateSuffix, kBulkStateSuffix});
 
 absl::Status Unreadable(const fs::path& path, absl::string_view why) {
   return MakeError(ErrorKind::kNotFound, absl::StrCat("can't read ", path.string(), ": ", why));
@@ -36,8 +39,22 @@ absl::Status CheckDigest(const DataFile& file) {
                                                         ". Nothing was imported"));
 }
 
-absl::Status AddFolderFiles(const std::string& folder, std::vector<DataFile>& files) {
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, FilesOfFolder(folder));
+// ringctl itself leaves these beside its results when it fails or is interrupted.
+bool IsLeftover(const fs::path& name) {
+  return std::ranges::any_of(name, [](const fs::path& part) {
+    return std::ranges::count(kLeftoverSuffixes, part.extension().string()) > 0;
+  });
+}
+
+absl::Status AddFolderFiles(const std::string& folder, std::vector<DataFile>& files,
+                            absl::FunctionRef<void(absl::string_view)> warn) {
+  ASSIGN_OR_RETURN(std::vector<std::string> names, FilesOfFolder(folder));
+  for (const std::string& name : names) {
+    if (!IsLeftover(name)) continue;
+    warn(absl::StrCat((fs::path(folder) / name).string(),
+                      " is skipped, because an unfinished command has left it"));
+  }
+  std::erase_if(names, IsLeftover);
   if (names.empty()) return Unreadable(folder, "the folder has no files");
   const std::string root = fs::path(folder) / "";
   ASSIGN_OR_RETURN(const std::optional<ExportSet> exports,
@@ -75,13 +92,14 @@ absl::StatusOr<std::vector<std::string>> FilesOfFolder(const std::string& folder
   return names;
 }
 
-absl::StatusOr<std::vector<DataFile>> FilesToImport(const std::vector<std::string>& paths) {
+absl::StatusOr<std::vector<DataFile>> FilesToImport(
+    const std::vector<std::string>& paths, absl::FunctionRef<void(absl::string_view)> warn) {
   std::vector<DataFile> files;
   for (const std::string& path : paths) {
     if (path != "-" && ::access(path.c_str(), R_OK) != 0)
       return Unreadable(path, std::strerror(errno));
     if (std::error_code ignored; path != "-" && fs::is_directory(path, ignored)) {
-      RETURN_IF_ERROR(AddFolderFiles(path, files));
+      RETURN_IF_ERROR(AddFolderFiles(path, files, warn));
     } else {
       files.push_back({path});
     }

@@ -5,16 +5,23 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "ctl/transfer/export_set.h"
 #include "jobs/formats/compression.h"
 
 namespace ringleader::ctl {
 
+// The names of what an unfinished export, copy or bulk change leaves behind.
+inline constexpr const char* kIncompleteSuffix = ".incomplete";
+inline constexpr const char* kCopyStateSuffix = ".copy-state";
+inline constexpr const char* kBulkStateSuffix = ".bulk-state";
+
 // Returns the files that `paths` name, in order. A folder stands for its files in the order of
-// their names, and a folder of DynamoDB's exports for their data files, whose checksums are
-// checked.
-// "-" is standard input. Returns kNotFound if a file is missing.
-absl::StatusOr<std::vector<DataFile>> FilesToImport(const std::vector<std::string>& paths);
+// their names, without those leftovers, which `warn` receives. A folder of DynamoDB's exports
+// stands for their data files, whose checksums are checked. "-" is standard input. Returns
+// kNotFound if a file is missing.
+absl::StatusOr<std::vector<DataFile>> FilesToImport(
+    const std::vector<std::string>& paths, absl::FunctionRef<void(absl::string_view)> warn);
 
 // Returns the sorted, relative paths of the files below a folder, without the hidden ones.
 absl::StatusOr<std::vector<std::string>> FilesOfFolder(const std::string& folder);

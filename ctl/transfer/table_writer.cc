@@ -49,10 +49,6 @@ absl::StatusOr<model::TableSchema> TableWriter::FindSchema() {
   return MakeError(ErrorKind::kUnavailable, "the cluster map does not show the table yet");
 }
 
-void TableWriter::Report(absl::string_view kind, absl::string_view message) const {
-  std::cerr << (context_.is_json() ? ErrorJson(kind, message) : absl::StrCat(message, "\n"));
-}
-
 void TableWriter::Write(const DataFile& file, records::ReadBytes input,
                         records::ReadOptions options) {
   const std::string name = file.path == "-" ? "standard input" : file.path;
@@ -61,9 +57,10 @@ void TableWriter::Write(const DataFile& file, records::ReadBytes input,
   };
   const uint64_t seen_before = seen();
   options.requires_records &= file.items != 0 && !file.is_page;
+  const bool expects_records = options.requires_records;
   options.has_next_page = file.has_next_page;
   options.warn = [&](uint64_t line, absl::string_view message) {
-    Report("warning", absl::StrCat(name, ":", line, ": warning: ", message));
+    context_.Report("warning", absl::StrCat(name, ":", line, ": warning: ", message));
   };
   const auto write = [this](const model::Item& item, bool deletes, Callback<WriteResult> done) {
     auto named = [this, reply = std::move(done)](absl::StatusOr<WriteResult> result) mutable {
@@ -74,21 +71,32 @@ void TableWriter::Write(const DataFile& file, records::ReadBytes input,
     connection_.PutAsync(table_, item, {}, std::move(named));
   };
   ImportOptions importing{
-      name, parallel_, write, [this](absl::string_view message) { Report("import", message); },
+      name, parallel_, write,
+      [this](absl::string_view message) { context_.Report("import", message); },
       [this](const ImportCounts& so_far) { bar_.Show(so_far.written, bytes_read_); }};
   importing.schema = schema_;
+  importing.patience = patience_;
+  importing.on_waiting = [this](const absl::Status& cause) {
+    context_.Warn(absl::StrCat("writes are failing, and are repeated for up to ",
+                               patience_ / std::chrono::seconds(1), " s: ", cause.message()));
+  };
+  importing.on_written = std::bind_front(&DistinctKeys::Add, &written_keys_);
   const auto reader = OpenRecordsFor(schema_, std::move(input), std::move(options));
   absl::Status status = reader.ok() ? ImportRecords(**reader, importing, counts_) : reader.status();
   status.Update(file.CheckCount(seen() - seen_before));
+  if (status.ok() && seen() == seen_before && expects_records)
+    context_.Warn(name + " is empty, so nothing was imported from it");
   if (status.ok()) return;
   ++unread_files_;
-  Report("import", absl::StrCat(name, ": ", status.message()));
+  context_.Report("import", absl::StrCat(name, ": ", status.message()));
 }
 
 absl::Status TableWriter::Finish() {
   bar_.End();
   std::string summary = absl::StrCat(counts_.written, " items written, ", counts_.broken,
                                      " broken lines, ", counts_.failed, " failed writes");
+  if (const auto keys = written_keys_.Count(); keys.value_or(counts_.written) < counts_.written)
+    absl::StrAppend(&summary, ", only ", *keys, " distinct keys");
   if (counts_.deleted > 0) absl::StrAppend(&summary, ", ", counts_.deleted, " items deleted");
   if (unread_files_ > 0)
     absl::StrAppend(&summary, ", ", unread_files_, " files not read to their end");

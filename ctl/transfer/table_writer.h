@@ -8,6 +8,7 @@
 
 #include "ctl/frame/context.h"
 #include "ctl/frame/progress_bar.h"
+#include "ctl/transfer/distinct_keys.h"
 #include "ctl/transfer/export_set.h"
 #include "ctl/transfer/import.h"
 
@@ -23,11 +24,12 @@ class TableWriter {
   // `context` and `connection` must outlive the object. `bytes_total` is the size of all inputs, or
   // 0.
   TableWriter(const Context& context, client::Connection& connection, std::string table,
-              uint32_t parallel, uint64_t bytes_total)
+              uint32_t parallel, Duration patience, uint64_t bytes_total)
       : context_(context),
         connection_(connection),
         table_(std::move(table)),
         parallel_(parallel),
+        patience_(patience),
         bar_(bytes_total) {}
 
   // Returns the table's schema, or an error that says how to create the table.
@@ -39,16 +41,17 @@ class TableWriter {
 
   // The inputs add to it.
   uint64_t* bytes_read() { return &bytes_read_; }
-  void Report(absl::string_view kind, absl::string_view message) const;
 
  private:
   const Context& context_;
   client::Connection& connection_;
   const std::string table_;
   const uint32_t parallel_;
+  const Duration patience_;
   model::TableSchema schema_;  // set by FindSchema
   ProgressBar bar_;
   ImportCounts counts_;
+  DistinctKeys written_keys_;
   uint64_t bytes_read_ = 0;
   uint64_t unread_files_ = 0;
 };

@@ -2,6 +2,7 @@
 #include "ctl/transfer/transfer.h"
 
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <memory>
 
@@ -12,6 +13,7 @@
 #include "ctl/transfer/export_command.h"
 #include "ctl/transfer/import_create.h"
 #include "ctl/transfer/import_files.h"
+#include "ctl/transfer/patience.h"
 #include "ctl/transfer/table_dumps.h"
 #include "ctl/transfer/table_writer.h"
 
@@ -27,6 +29,7 @@ struct ImportArguments {
   std::string table;
   std::vector<std::string> paths = {"-"};
   uint32_t parallel = 4096;
+  uint32_t retry_s = kOutageMax / std::chrono::seconds(1);
   std::string notation = "auto";
   std::vector<std::string> types;
   records::ReadOptions options = {
@@ -76,12 +79,14 @@ records::ReadBytes OpenText(const std::string& path, const std::string& encoding
 
 absl::Status RunImport(const Context& context, const ImportArguments& arguments) {
   ASSIGN_OR_RETURN(records::ReadOptions options, ReadOptionsOf(arguments));
-  ASSIGN_OR_RETURN(std::vector<DataFile> files, FilesToImport(arguments.paths));
+  ASSIGN_OR_RETURN(std::vector<DataFile> files,
+                   FilesToImport(arguments.paths, std::bind_front(&Context::Warn, &context)));
   RETURN_IF_ERROR(SelectDumpedPages(options.table, files));
   uint64_t bytes_total = 0;
   for (const DataFile& file : files) bytes_total += FileBytes(file.path);
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
-  TableWriter writer(context, *connection, arguments.table, arguments.parallel, bytes_total);
+  TableWriter writer(context, *connection, arguments.table, arguments.parallel,
+                     std::chrono::seconds(arguments.retry_s), bytes_total);
   const auto open = [&writer, &options](const DataFile& file) {
     return OpenText(file.path, options.encoding, writer.bytes_read());
   };
@@ -99,6 +104,18 @@ absl::Status RunImport(const Context& context, const ImportArguments& arguments)
   return writer.Finish();
 }
 
+void AddImportPace(CLI::App& importing, ImportArguments& in) {
+  importing
+      .add_option("--parallel", in.parallel,
+                  "The most concurrent writes; above 256 only while they are fast")
+      ->check(CLI::Range(1, 4096))
+      ->capture_default_str();
+  importing
+      .add_option("--retry-s", in.retry_s,
+                  "Repeat writes through an overload or an outage of up to this many seconds")
+      ->capture_default_str();
+}
+
 void AddImportCommand(CLI::App& app, Context& context) {
   CLI::App* importing = app.add_subcommand(
       "import",
@@ -108,11 +125,7 @@ void AddImportCommand(CLI::App& app, Context& context) {
   importing->add_option("table", in->table, "The table's name")->required();
   importing->add_option("file", in->paths,
                         "Files or folders to read, in order; - (the default) is standard input");
-  importing
-      ->add_option("--parallel", in->parallel,
-                   "The most concurrent writes; above 256 only while they are fast")
-      ->check(CLI::Range(1, 4096))
-      ->capture_default_str();
+  AddImportPace(*importing, *in);
   importing
       ->add_option("--notation", in->notation,
                    "How an attribute like {\"N\": \"5\"} is read: auto, plain (a map) or dynamodb")

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "ctl/transfer/patience.h"
 #include "model/codec/key_codec.h"
 #include "ringleader/error.h"
 
@@ -26,12 +27,6 @@ size_t SessionOf(const model::Item& item, const model::TableSchema& schema) {
 }
 
 }  // namespace
-
-bool MayBeOverload(const absl::Status& status) {
-  const ErrorKind kind = KindOf(status);
-  return kind == ErrorKind::kThrottled || kind == ErrorKind::kDeadline ||
-         kind == ErrorKind::kUnknownOutcome;
-}
 
 WriteWindow::WriteWindow(model::TableSchema schema, uint32_t outstanding_max, Duration slow_after)
     : schema_(std::move(schema)),

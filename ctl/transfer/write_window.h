@@ -20,8 +20,6 @@
 
 namespace ringleader::ctl {
 
-bool MayBeOverload(const absl::Status& status);
-
 class WriteWindow {
  public:
   struct Ticket {

@@ -161,7 +161,7 @@ class ThroughputTest(unittest.TestCase):
             for table, code in (("provisioned", "ProvisionedThroughputExceededException"),
                                 (capped, "ThrottlingException")):
                 cluster.refuse_on_each_node(lambda: error_of_put(table), code)
-            imported = cluster.ringctl("--timeout-ms", "3000", "import", "provisioned", "-", check=False,
+            imported = cluster.ringctl("--timeout-ms", "3000", "import", "provisioned", "--retry-s", "0", check=False,
                                        stdin=json.dumps({"id": "a", "text": "x" * 350_000}))
             self.assertRegex(imported.stderr, r"ringctl: (throttled|unknown.outcome): 0 items written.*capacity")
             self.assertEqual([error_of_put(unlimited) for _ in range(5)], [""] * 5)

@@ -140,7 +140,8 @@ class TemplateFormsTest(unittest.TestCase):
                  "Projection: {<<: {ProjectionType: KEYS_ONLY}}}")
         self.assertEqual(self.names(f"[{{TableName: first, {KEY}, GlobalSecondaryIndexes: [{index}]}}]"), ["first"])
         described = json.dumps(self.db.describe_table(TableName="first"), default=str)
-        self.assertEqual(self.names(described.replace("first", "second")), ["second"])
+        self.assertRegex(self.apply(described.replace("first", "second")).stderr,
+                         "^warning: second: .*no time to live.*\n$")
         (copied,) = self.db.describe_table(TableName="second")["Table"]["GlobalSecondaryIndexes"]
         self.assertEqual(copied["Projection"], {"ProjectionType": "KEYS_ONLY"})
 

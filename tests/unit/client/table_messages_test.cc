@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "ctl/tables/table_text.h"
+#include "ctl/frame/table_text.h"
 
 namespace ringleader::client {
 namespace {

@@ -1,6 +1,6 @@
-// Index definitions as ringctl reads them, and table descriptions as it prints them. Pure.
-#ifndef RINGLEADER_CTL_TABLES_TABLE_TEXT_H_
-#define RINGLEADER_CTL_TABLES_TABLE_TEXT_H_
+// Index definitions and table descriptions as ringctl reads and prints them. Pure.
+#ifndef RINGLEADER_CTL_FRAME_TABLE_TEXT_H_
+#define RINGLEADER_CTL_FRAME_TABLE_TEXT_H_
 
 #include <map>
 #include <string>
@@ -26,9 +26,15 @@ std::string DescriptionText(const TableDescription& table);
 // Returns an array with one object, whose member "indexes" is an array of objects.
 std::string DescriptionJson(const TableDescription& table);
 
+// Reads the name, key, indexes and settings back from the members of those objects. `indexes` has
+// one row for each index. Errors are kValidation.
+using DescribedRow = std::map<std::string, std::string>;
+absl::StatusOr<TableDescription> ParseDescription(DescribedRow table,
+                                                  std::vector<DescribedRow> indexes);
+
 // Returns the views of a stream by the names that --stream takes.
 std::map<std::string, StreamView> StreamViewNames();
 
 }  // namespace ringleader::ctl
 
-#endif  // RINGLEADER_CTL_TABLES_TABLE_TEXT_H_
+#endif  // RINGLEADER_CTL_FRAME_TABLE_TEXT_H_

@@ -1,4 +1,4 @@
-#include "ctl/tables/table_text.h"
+#include "ctl/frame/table_text.h"
 
 #include <utility>
 
@@ -158,6 +158,26 @@ Table IndexRows(const TableDescription& table) {
   return rows;
 }
 
+// Returns the text from which ParseIndex makes the index of a row.
+std::string IndexTextOfRow(DescribedRow& row) {
+  std::string text = row["index"];
+  const auto add = [&text](const char* option, absl::string_view list) {
+    for (const absl::string_view each : absl::StrSplit(list, ',', absl::SkipEmpty()))
+      absl::StrAppend(&text, ",", option, "=", each);
+  };
+  add("key", row["partition key"]);
+  add("sort", row["sort key"]);
+  add("filter", row["filters"]);
+  for (const char* const option : {"vector", "dimensions", "distance"}) add(option, row[option]);
+  absl::string_view projection = row["projection"];
+  if (absl::ConsumePrefix(&projection, "keys and ")) {
+    add("include", projection);
+  } else if (projection != "all") {
+    absl::StrAppend(&text, ",", projection == "keys only" ? "keys-only" : projection);
+  }
+  return text;
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<IndexDefinition>> ParseIndexes(const std::vector<std::string>& texts,
@@ -178,6 +198,28 @@ absl::Status AppendVectorIndexes(const std::vector<std::string>& texts,
     indexes.push_back(std::move(index));
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<TableDescription> ParseDescription(DescribedRow table,
+                                                  std::vector<DescribedRow> indexes) {
+  TableDescription described{.name = table["name"], .key = {}};
+  ASSIGN_OR_RETURN(described.key.partition, ParseKeyAttribute(table["partition key"]));
+  if (!table["sort key"].empty()) {
+    ASSIGN_OR_RETURN(described.key.sort, ParseKeyAttribute(table["sort key"]));
+  }
+  described.expiry_attribute = table["expiry attribute"];
+  described.deletion_protection = table["protected"] == "yes";
+  described.stream = StreamViewNames()[table["stream"]];
+  if (StreamText(described.stream) != table["stream"])
+    return MakeError(ErrorKind::kValidation, "no stream is named " + table["stream"]);
+  for (DescribedRow& row : indexes) {
+    IndexDefinition index{.kind = row["kind"] == "local" ? IndexKind::kLocal : IndexKind::kGlobal};
+    if (row["kind"] == "vector") index.vector.emplace();
+    IndexDescription& added = described.indexes.emplace_back();
+    ASSIGN_OR_RETURN(added.definition, ParseIndex(IndexTextOfRow(row), std::move(index)));
+    if (row["state"] == IndexStateText(IndexState::kDeleting)) added.state = IndexState::kDeleting;
+  }
+  return described;
 }
 
 std::map<std::string, StreamView> StreamViewNames() {
