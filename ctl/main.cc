@@ -58,6 +58,8 @@ void AddCommands(CLI::App& app, Context& context) {
   AddTableCommands(app, context);
   AddItemCommands(app, context);
   AddSqlCommand(app, context);
+  AddEmptyCommands(app, context);
+  AddHistoryCommands(app, context);
   AddWatchCommand(app, context);
   AddStreamCommands(app, context);
   AddTransferCommands(app, context);

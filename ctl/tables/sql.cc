@@ -9,11 +9,19 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/bucket_format.h"
+#include "ctl/frame/bucket_text.h"
+#include "ctl/frame/cluster_facts.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
+#include "ctl/repair/bulk_change.h"
+#include "ctl/repair/plan_reader.h"
 #include "ctl/tables/row_text.h"
+#include "ctl/tables/sql_statement.h"
 #include "dynamodb/statement_page.h"
 #include "model/json.h"
 #include "model/partiql/token_reader.h"
@@ -30,6 +38,8 @@ struct SqlArguments {
   std::optional<std::string> statement;
   std::string parameters;
   bool is_dynamodb_json = false;
+  bool changes_many = false;
+  BulkArguments bulk;
 };
 
 // The model's errors have no ErrorKind.
@@ -64,51 +74,73 @@ std::vector<std::string> LeadingColumns(const partiql::Statement& statement,
 class SqlSession {
  public:
   SqlSession(const Context& context, const SqlArguments& arguments, client::Connection& connection)
-      : connection_(connection),
-        is_json_(context.is_json() || arguments.is_dynamodb_json),
-        is_dynamodb_json_(arguments.is_dynamodb_json) {}
+      : context_(context),
+        arguments_(arguments),
+        connection_(connection),
+        is_json_(context.is_json() || arguments.is_dynamodb_json) {}
 
-  absl::Status Run(const partiql::Statement& statement) {
-    ASSIGN_OR_RETURN(const model::TableSchema schema, SchemaFor(statement));
-    ASSIGN_OR_RETURN(const partiql::Plan plan, partiql::PlanStatement(statement, schema));
-    size_t rows = 0;
-    std::string token;
-    do {
-      ASSIGN_OR_RETURN(dynamodb::StatementPage page,
-                       dynamodb::StatementPage::Start(plan, 0, token));
-      while (!page.done()) RETURN_IF_ERROR(Send(page));
-      PrintRows(page.rows(), LeadingColumns(statement, schema.key));
-      rows += page.rows().size();
-      token = page.NextToken();
-    } while (!token.empty());
+  absl::Status Run(const SqlStatement& sql) {
+    const partiql::Statement& statement = sql.partiql;
+    ASSIGN_OR_RETURN(const coordinator::v1::Table table,
+                     FindTable(connection_, statement.table, statement.index));
+    const model::TableSchema schema = client::SchemaOf(table);
+    WarnOfTextComparison(statement, schema);
+    if (arguments_.changes_many)
+      return RunBulkChange(context_, connection_, arguments_.bulk, statement,
+                           *arguments_.statement);
+    ASSIGN_OR_RETURN(const partiql::Plan plan, PlanWithHint(statement, schema));
+    ASSIGN_OR_RETURN(const uint64_t rows,
+                     sql.counts ? PrintCount(sql, schema) : PrintPages(sql, plan, schema));
     if (is_json_) return absl::OkStatus();
     Print(plan.is_read() ? absl::StrCat("(", rows, rows == 1 ? " row)\n" : " rows)\n") : "OK\n");
     return absl::OkStatus();
   }
 
  private:
-  // The map may lag behind a table or index that was just created.
-  absl::StatusOr<model::TableSchema> SchemaFor(const partiql::Statement& statement) {
-    std::optional<model::TableSchema> known;
-    connection_.RunAndWait([&](client::RequestSender& router) {
-      if (const client::MapTable* table = router.map().FindTable(statement.table)) {
-        if (statement.index.empty() || HasIndex(*table, statement.index)) known = table->schema;
-      }
-    });
-    if (known.has_value()) return *std::move(known);
-    coordinator::v1::TableRequest request;
-    request.set_name(statement.table);
-    const auto found =
-        connection_.Administer<coordinator::v1::TableResponse>("DescribeTable", request);
-    if (found.ok()) return client::SchemaOf(found->table());
-    if (KindOf(found.status()) != ErrorKind::kNotFound) return found.status();
-    return MakeError(ErrorKind::kTableNotFound, found.status().message());
+  static absl::StatusOr<partiql::Plan> PlanWithHint(const partiql::Statement& statement,
+                                                    const model::TableSchema& schema) {
+    absl::StatusOr<partiql::Plan> plan = partiql::PlanStatement(statement, schema);
+    if (!absl::StrContains(plan.status().message(), "mandatory equality")) return plan;
+    return MakeError(ErrorKind::kValidation,
+                     absl::StrCat(plan.status().message(),
+                                  ". `ringctl sql --many` changes every item that matches"));
   }
 
-  static bool HasIndex(const client::MapTable& table, const std::string& name) {
-    const auto& indexes = table.description.schema().indexes();
-    return std::any_of(indexes.begin(), indexes.end(),
-                       [&](const auto& index) { return index.name() == name; });
+  void WarnOfTextComparison(const partiql::Statement& statement,
+                            const model::TableSchema& schema) const {
+    const std::optional<std::string> text = ComparedString(statement, key_value::kBucketValue);
+    if (!text.has_value() || !IsBucket(schema)) return;
+    context_.Warn(absl::StrCat(
+        "a bucket stores its values as binary, which never equals a string. Write ? in its place, ",
+        R"(and add --parameters '[{"$binary": ")", absl::Base64Escape(*text), "\"}]'"));
+  }
+
+  // These two return the number of rows that they have printed.
+  absl::StatusOr<uint64_t> PrintCount(const SqlStatement& sql, const model::TableSchema& schema) {
+    if (sql.limit == 0) return 0;
+    ASSIGN_OR_RETURN(const uint64_t count, CountRows(connection_, sql.partiql, schema));
+    ASSIGN_OR_RETURN(const Item row, ParseItem(absl::StrCat("{\"count\": ", count, "}")));
+    PrintRows({row}, {}, schema);
+    return 1;
+  }
+
+  absl::StatusOr<uint64_t> PrintPages(const SqlStatement& sql, const partiql::Plan& plan,
+                                      const model::TableSchema& schema) {
+    // Without a condition, every item that is read is a row.
+    const auto page_items = static_cast<uint32_t>(
+        sql.partiql.where.has_value() || sql.limit > INT32_MAX ? 0 : sql.limit);
+    uint64_t rows = 0;
+    for (std::string token; rows < sql.limit;) {
+      ASSIGN_OR_RETURN(dynamodb::StatementPage page,
+                       dynamodb::StatementPage::Start(plan, page_items, token));
+      while (!page.done()) RETURN_IF_ERROR(Send(page));
+      page.rows().resize(std::min<uint64_t>(page.rows().size(), sql.limit - rows));
+      rows += page.rows().size();
+      PrintRows(std::move(page.rows()), LeadingColumns(sql.partiql, schema.key), schema);
+      token = page.NextToken();
+      if (token.empty()) break;
+    }
+    return rows;
   }
 
   absl::Status Send(dynamodb::StatementPage& page) {
@@ -121,14 +153,20 @@ class SqlSession {
     return page.Take(response);
   }
 
-  void PrintRows(const std::vector<Item>& rows, const std::vector<std::string>& leading) const {
-    if (!is_json_) return Print(RowsText(rows, leading));
-    for (const Item& row : rows) Print(ItemText(row, is_dynamodb_json_) + "\n");
+  void PrintRows(std::vector<Item> rows, const std::vector<std::string>& leading,
+                 const model::TableSchema& schema) const {
+    if (is_json_) {
+      for (const Item& row : rows) Print(ItemText(row, arguments_.is_dynamodb_json) + "\n");
+      return;
+    }
+    for (Item& row : rows) row = WithTextValue(schema, std::move(row));
+    Print(RowsText(rows, leading));
   }
 
+  const Context& context_;
+  const SqlArguments& arguments_;
   client::Connection& connection_;
   const bool is_json_;
-  const bool is_dynamodb_json_;
 };
 
 // Appends a line of standard input to `pending`, or stops at kPendingBytesMax. Returns false at the
@@ -145,9 +183,16 @@ bool ReadSqlLine(std::string& pending) {
 
 absl::Status RunSqlText(SqlSession& session, absl::string_view text) {
   if (partiql::IsBlank(text)) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const partiql::Statement statement,
-                   partiql::ParseStatement(absl::StripAsciiWhitespace(text), {}));
+  ASSIGN_OR_RETURN(const SqlStatement statement,
+                   ParseSqlStatement(std::string(absl::StripAsciiWhitespace(text)), {}));
   return session.Run(statement);
+}
+
+// `line` is the one on which `text` begins.
+absl::Status NamingLine(const absl::Status& status, size_t line, absl::string_view text) {
+  if (status.ok()) return status;
+  return MakeError(KindOf(status), absl::StrCat("line ", line + LinesBeforeStatement(text), ": ",
+                                                status.message()));
 }
 
 // A script ends at its first error. At a terminal, the error is printed and the prompt returns.
@@ -155,20 +200,23 @@ absl::Status RunSqlInput(SqlSession& session) {
   const bool is_terminal = isatty(STDIN_FILENO) != 0;
   if (is_terminal) std::cerr << "End each statement with a semicolon. Ctrl-D exits.\n";
   std::string pending;
+  size_t line = 1;  // on which `pending` begins
   for (bool has_more = true; has_more;) {
     if (is_terminal) std::cerr << (pending.empty() ? "sql> " : "  -> ");
     has_more = ReadSqlLine(pending);
     while (!pending.empty()) {
       const std::optional<size_t> length = partiql::FirstStatementLength(pending);
       if (!length.has_value() && pending.size() >= kPendingBytesMax) {
-        return partiql::ParseStatement(pending, {}).status();
+        return NamingLine(AsValidation(partiql::ParseStatement(pending, {}).status()), line,
+                          pending);
       }
       if (!length.has_value() && has_more && !partiql::IsBlank(pending)) break;
       const std::string text = pending.substr(0, length.value_or(pending.size()));
       pending.erase(0, text.size());
       const absl::Status status = AsValidation(RunSqlText(session, text));
       std::fflush(stdout);
-      if (!is_terminal) RETURN_IF_ERROR(status);
+      if (!is_terminal) RETURN_IF_ERROR(NamingLine(status, line, text));
+      line += static_cast<size_t>(std::ranges::count(text, '\n'));
       if (!status.ok()) std::cerr << KindName(KindOf(status)) << ": " << status.message() << "\n";
     }
   }
@@ -177,11 +225,10 @@ absl::Status RunSqlInput(SqlSession& session) {
 }
 
 absl::Status RunSql(const Context& context, const SqlArguments& arguments) {
-  std::optional<partiql::Statement> statement;
+  std::optional<SqlStatement> statement;
   if (arguments.statement.has_value()) {
     ASSIGN_OR_RETURN(auto parameters, ParseSqlParameters(arguments.parameters));
-    ASSIGN_OR_RETURN(statement,
-                     partiql::ParseStatement(*arguments.statement, std::move(parameters)));
+    ASSIGN_OR_RETURN(statement, ParseSqlStatement(*arguments.statement, std::move(parameters)));
   }
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   SqlSession session(context, arguments, *connection);
@@ -195,13 +242,18 @@ void AddSqlCommand(CLI::App& app, Context& context) {
   auto arguments = std::make_shared<SqlArguments>();
   CLI::Option* statement = command->add_option_function<std::string>(
       "statement", [arguments](const std::string& text) { arguments->statement = text; },
-      "A SELECT, INSERT, UPDATE or DELETE. Without it, statements that end with a semicolon are "
+      "A SELECT, INSERT, UPDATE or DELETE. A SELECT may have COUNT(*) and LIMIT. Without it, "
+      "statements that end with a semicolon are "
       "read from standard input");
   command
       ->add_option("--parameters", arguments->parameters,
                    R"(The values of the question marks as a JSON array, such as ["ada", 36])")
       ->needs(statement);
   command->add_flag("--dynamodb-json", arguments->is_dynamodb_json, "Print items as DynamoDB JSON");
+  CLI::Option* many = command->add_flag(
+      "--many", arguments->changes_many,
+      "Run the UPDATE or DELETE once on every item that its WHERE matches. It shows them and asks");
+  AddBulkOptions(*command, arguments->bulk, many->needs(statement));
   command->callback([&context, arguments] {
     context.run = [&context, arguments] { return AsValidation(RunSql(context, *arguments)); };
   });

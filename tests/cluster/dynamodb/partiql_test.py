@@ -225,7 +225,7 @@ class SqlCommandTest(StatementTest):
         self.assertEqual(result.stdout.splitlines(),
                          ["OK", "OK", "pk  sk       Age  l", 'a   "x;\\ny"  36', "a   é             [1]", "(2 rows)"])
         self.assertEqual(result.returncode, 1)
-        self.assertIn("validation: Statement wasn't well formed", result.stderr)
+        self.assertIn("validation: line 5: Statement wasn't well formed", result.stderr)
 
     def test_json_output_follows_all_pages(self) -> None:
         for number in range(4):
