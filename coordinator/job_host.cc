@@ -47,6 +47,7 @@ std::vector<jobs::Kind> KindsOfJob(Coordinator& coordinator, const JobStores& st
   backup::BackupOptions options{stores.location, stores.backups.get(), stores.s3.get()};
   access::Authorizer* authorizer = nullptr;
   options.limits = stores.limits;
+  options.leads = [&coordinator] { return coordinator.store().leads(); };
   options.read_keys = [master_keys, others = stores.key_files] {
     return ReadBackupKeys(master_keys, others);
   };
@@ -101,6 +102,11 @@ struct JobHost::Link : std::enable_shared_from_this<Link> {
     });
   }
 
+  std::string Alarm() {
+    MutexLock lock(mutex);
+    return runner == nullptr ? "" : runner->Alarm();
+  }
+
   std::vector<std::string> Warnings() {
     MutexLock lock(mutex);
     return runner == nullptr ? std::vector<std::string>() : runner->Warnings();
@@ -127,6 +133,7 @@ JobHost::JobHost(Coordinator& coordinator, JobStores stores, const std::string& 
         std::bind_front(&Link::CallRunner<regions::RegionService>, link));
     coordinator.SetJobWorker(std::bind_front(&Link::Assign, link, &coordinator));
     coordinator.cluster_service().SetJobWarnings(std::bind_front(&Link::Warnings, link));
+    coordinator.cluster_service().director().SetJobAlarm(std::bind_front(&Link::Alarm, link));
     link->FollowFence(coordinator);
   });
 }
@@ -146,6 +153,7 @@ AdminHost JobHost::WithMetrics(AdminHost host) const {
     if (std::string moved = UnconfirmedMove(coordinator_.store().metadata());
         !moved.empty() && coordinator_.store().leads())
       warnings.push_back(std::move(moved));
+    if (std::string alarm = link_->Alarm(); !alarm.empty()) warnings.push_back(std::move(alarm));
     sink.Gauge("ringleader_warnings",
                "Warnings about jobs, backups and clocks; only on the metadata leader.",
                static_cast<double>(warnings.size()));

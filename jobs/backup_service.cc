@@ -80,18 +80,21 @@ std::string TroubleOr(const BackupProcess& process, const std::string& otherwise
   return trouble.empty() ? otherwise : trouble;
 }
 
-// `leads` tells a metadata leader whose runner has not started from the other coordinators.
+// A metadata leader without a session runs no backup, whatever keeps its runner from starting. It
+// does not know the lag then.
 void CollectBackups(const BackupProcess* process, const std::shared_ptr<JobSession>& session,
-                    bool leads, MetricSink& sink) {
-  const size_t stopped = session == nullptr
-                             ? (leads && process->options.store != nullptr ? 1 : 0)
-                             : session->CountStopped(session->context().clock.WallMicros());
+                    bool is_barred, MetricSink& sink) {
+  const bool is_waiting =
+      session == nullptr && process->options.store != nullptr && process->options.leads();
+  const int64_t now_us = session == nullptr ? 0 : session->context().clock.WallMicros();
+  const size_t stopped = std::max<size_t>(session == nullptr ? 0 : session->CountStopped(now_us),
+                                          is_waiting || is_barred ? 1 : 0);
   sink.Gauge("ringleader_backups_stopped",
              "Backups and schedules that fail, do not advance or are overdue.",
              static_cast<double>(stopped));
-  const std::chrono::duration<double> lag =
-      session == nullptr ? Duration(0) : session->Lag(session->context().clock.WallMicros());
   sink.Counter("ringleader_backup_failures_total", "Jobs that have failed.", process->failures);
+  if (is_waiting) return;
+  const std::chrono::duration<double> lag = session == nullptr ? Duration(0) : session->Lag(now_us);
   sink.Gauge("ringleader_backup_lag_seconds",
              "Age of the latest restorable time of the continuous backup that lags most.",
              lag.count());
@@ -122,8 +125,8 @@ jobs::Kind BackupKind(BackupOptions options, const Clock& clock) {
   };
   return {.kind = BackupService::kKind,
           .supervise = supervise,
-          .idle = {.collect =
-                       std::bind_front(CollectBackups, process.get(), nullptr, /*leads=*/false)}};
+          .idle = {.collect = std::bind_front(CollectBackups, process.get(), nullptr,
+                                              /*is_barred=*/false)}};
 }
 
 BackupService::BackupService(BackupProcess& process, jobs::Term term)
@@ -132,6 +135,7 @@ BackupService::BackupService(BackupProcess& process, jobs::Term term)
       began_(term_.runtime.clock().Now()),
       changed_(std::make_shared<async::Signal>(term_.runtime.loop())) {
   if (process_.options.store != nullptr) term_.runtime.Map();
+  if (process_.options.store == nullptr) term_.clearance.Set("");
   scope_.Spawn(Run());
 }
 
@@ -150,13 +154,14 @@ async::Task<> BackupService::Run() {
     co_await term_.runtime.Sleep(kOpenRetryPause);
   }
   opened_.Notify();
+  if (process_.options.store != nullptr) scope_.Spawn(RenewTokens());
   scope_.Spawn(RunLane(/*loads=*/false));
   scope_.Spawn(RunLane(/*loads=*/true));
 }
 
 async::Task<absl::Status> BackupService::Open() {
   const ViewQuery query{.records = true};
-  CO_ASSIGN_OR_RETURN(ClusterView view, co_await term_.Read(query));
+  CO_ASSIGN_OR_RETURN(ClusterView view, co_await term_.ReadWithoutClearance(query));
   const auto session =
       std::make_shared<JobSession>(process_, term_, view.formation,
                                    std::bind_front(NotifyOnLoop, term_.runtime.loop(), changed_));
@@ -180,9 +185,26 @@ async::Task<> BackupService::RunLane(bool loads) {
   }
 }
 
+// A location that cannot be read changes no verdict. The jobs report that themselves.
+async::Task<> BackupService::RenewTokens() {
+  for (bool is_first = true;; is_first = false) {
+    async::Future<absl::StatusOr<std::string>> renewed =
+        term_.runtime.RunBlocking("job-token", std::bind_front(&JobSession::RenewToken, session_));
+    const absl::StatusOr<std::string> obstacle = co_await renewed;
+    if (obstacle.ok() || is_first) TakeVerdict(obstacle.value_or(""));
+    co_await term_.runtime.Sleep(process_.options.limits.token_period);
+  }
+}
+
+void BackupService::TakeVerdict(const std::string& obstacle) {
+  if (std::exchange(summary_.alarm, obstacle).empty() && !obstacle.empty()) LogError(obstacle);
+  term_.clearance.Set(obstacle);
+  Publish();
+}
+
 // The alarms are derived at each request, so they need none of the jobs' threads.
 void BackupService::Publish() {
-  summary_.collect = std::bind_front(CollectBackups, &process_, session_, /*leads=*/true);
+  summary_.collect = std::bind_front(CollectBackups, &process_, session_, !summary_.alarm.empty());
   summary_.find_warnings = [&process = process_, &clock = term_.runtime.clock(), session = session_,
                             began = began_, error = open_error_]() -> std::vector<std::string> {
     if (session != nullptr) return session->Alarms();
@@ -198,6 +220,7 @@ async::Task<CallResult> BackupService::Answer(std::string method, Request reques
   if (found == kMethods.end()) co_return absl::InvalidArgumentError("no method " + method);
   CallResult response = co_await Execute(*found, request);
   if (!response.ok()) co_return BackupRefusal(response.status());
+  if (found->handler == AcceptBackupLocation) TakeVerdict("");
   if (found->handler == ListJobs && request.with_assignments()) {
     for (JobInfo& job : term_.dispatcher.List()) *response->add_jobs() = std::move(job);
   }

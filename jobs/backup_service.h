@@ -2,9 +2,9 @@
 // one term of metadata leadership, and answers their calls (jobs/runner.md). It does the work
 // itself, because the job records and the tables' archives rely on a single writer.
 //
-// Threads: the runtime's executor. The steps block on four of the runtime's threads: one for each
-// lane, one for the calls that use the backup location, and one for the other calls. A location
-// that hangs therefore hides no job and no alarm.
+// Threads: the runtime's executor. The steps block on five of the runtime's threads: one for each
+// lane, one for the location's token, one for the calls that use the backup location, and one for
+// the other calls. A location that hangs therefore hides no job and no alarm.
 #ifndef RINGLEADER_JOBS_BACKUP_SERVICE_H_
 #define RINGLEADER_JOBS_BACKUP_SERVICE_H_
 
@@ -34,6 +34,8 @@ class BackupService : public jobs::Supervisor {
   async::Task<> Run();
   async::Task<absl::Status> Open();
   async::Task<> RunLane(bool loads);
+  async::Task<> RenewTokens();
+  void TakeVerdict(const std::string& obstacle);
   void Publish();
   async::Task<CallResult> Execute(const BackupMethod& method, const Request& request);
   // The handler does not run if the request has ended before its turn.

@@ -54,7 +54,10 @@ JobSession::JobSession(BackupProcess& process, const jobs::Term& term, uint64_t 
       catalog_(term.metadata, term.fence, term.runtime.waits()),
       job_store_(catalog_, std::move(wake_lanes)),
       monitor_(term.runtime.clock(), [&process] { return process.watch.Trouble(); }),
-      location_(process.options.store, process.watch, job_store_, term.runtime.waits(), formation),
+      location_(process.options.store, process.watch, job_store_, term.runtime.waits(),
+                term.runtime.clock(),
+                {formation, term.fence.term, term.runtime.random().Next(),
+                 process.options.limits.token_period}),
       files_(location_, process.options.read_keys, term.fence),
       backups_(files_, job_store_, term.runtime.clock(), formation),
       context_{process.options.limits,
@@ -92,6 +95,14 @@ absl::Status JobSession::Open(const std::vector<coordinator::v1::JobRecord>& rec
 Duration JobSession::Advance(bool loads) {
   JobLane& lane = loads ? load_lane_ : backup_lane_;
   return lane.Advance([this] { return !is_closed_ && !context_.waits.is_interrupted(); });
+}
+
+// A deposed leader takes its successor's token for that of a copy.
+absl::StatusOr<std::string> JobSession::RenewToken() {
+  if (is_closed_) return Waits::Stopping();
+  ASSIGN_OR_RETURN(std::string obstacle, location_.RenewToken());
+  if (!obstacle.empty()) RETURN_IF_ERROR(catalog_.View().status());
+  return obstacle;
 }
 
 JobLane::Options JobSession::LaneOptions(bool loads, StripedCounter& failures) {

@@ -28,6 +28,8 @@ struct BackupOptions {
     return false;
   };
   JobLimits limits = {};
+  // Returns whether this coordinator leads the metadata. Only the collection of metrics calls it.
+  std::function<bool()> leads = [] { return false; };
 };
 
 // The state that outlives the terms.
@@ -56,6 +58,8 @@ class JobSession {
   // Gives each due job of one lane a step, and returns the time until the next is due. Loads have a
   // lane of their own, so that they delay no backup and no history. Blocks.
   Duration Advance(bool loads);
+  // See BackupLocation::RenewToken. Blocks.
+  absl::StatusOr<std::string> RenewToken();
 
   // Returns one sentence for each job and each backup that needs attention. Does not block.
   std::vector<std::string> Alarms();

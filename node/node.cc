@@ -352,6 +352,11 @@ AgentHost Node::MakeHost() {
                 if (const absl::Status banned = guard_->DeclaredLost(); !banned.ok())
                   options_.on_fatal(banned);
               },
+          .doubted =
+              [this] {
+                if (guard_ != nullptr) guard_->RevokeCheck();
+              },
+          .answered = [this] { background_.time.NoteContact(); },
           .sending = [this](uint64_t sequence) { background_.time.NoteReport(sequence); },
           .copy = [this] { return &kept_metadata_->copy(); },
           .coordinators = [this] { return kept_metadata_->coordinators(); }};

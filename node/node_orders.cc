@@ -258,6 +258,8 @@ coordinator::v1::NodeReport Node::Report() {
   if (links_ != nullptr) report.mutable_process()->MergeFrom(links_->report());
   if (std::string table = activity_.OverloadedBy(); !table.empty())
     report.mutable_process()->set_overloaded_by(std::move(table));
+  report.set_forgets_receipts(seams_.clock.Now().boot.count() <
+                              background_.receipts.warns_until_ns);
   guard_->AddToReport(&report);
   report.set_wall_time_us(seams_.clock.WallMicros());
   *report.mutable_clock() = clock_echoes_.Echo();

@@ -24,6 +24,12 @@ constexpr int kBridgedPauses = 7;
 constexpr Duration kTendPauseMax = std::chrono::seconds(1);
 constexpr Duration kDenialWarningPeriod = std::chrono::minutes(10);
 
+// The time of day is read first, so that a delay between the two readings cannot hide a later jump.
+int64_t OffsetAtSending(const Clock& clock) {
+  const int64_t wall_ns = clock.WallMicros() * 1000;
+  return wall_ns - clock.Now().boot.count();
+}
+
 }  // namespace
 
 // Decodes on the network's threads and posts.
@@ -214,6 +220,7 @@ bool CacheLane::Read(data::v1::Request request, Duration wait_max, FillDone done
 }
 
 void CacheLane::Ask(Request request, data::v1::Request read) {
+  request.wall_offset_ns = OffsetAtSending(clock_);
   const uint64_t number = ++last_number_;
   cache::v1::Fill fill;
   fill.set_number(number);
@@ -228,7 +235,7 @@ void CacheLane::Ask(Request request, data::v1::Request read) {
 
 void CacheLane::Renew(const PartitionTerm& where, Grants& grants, const Instant& now) {
   const uint64_t number = ++last_number_;
-  requests_.emplace(number, Request{.made = now});
+  requests_.emplace(number, Request{.made = now, .wall_offset_ns = OffsetAtSending(clock_)});
   grants.is_asked = true;
   cache::v1::Renew renewal;
   renewal.set_number(number);
@@ -408,9 +415,9 @@ void CacheLane::TakeFilled(cache::v1::Filled& filled) {
     }
     grants.life = life;
     grants.extended = MUTANT("deadline-from-receipt") ? clock_.Now() : request.made;
-    grants.deadline->Extend(grants.extended, life);
+    grants.deadline->Extend(grants.extended, life, request.wall_offset_ns);
     grants.is_refused = false;
-    answer.holds_now = !grants.deadline->Load().IsOver(clock_.Now());
+    answer.holds_now = !grants.deadline->IsOverNow(clock_);
   }
   if (is_leaving_ && filled.life_us() > 0) {  // it came too late to be kept
     Release(filled.partition(), filled.term(), request.is_query ? filled.collection() : request.key,
@@ -448,7 +455,7 @@ void CacheLane::TakeRenewed(const cache::v1::Renewed& renewed) {
   if (grants.is_refused) return;
   grants.life = std::chrono::microseconds(renewed.life_us());
   grants.extended = MUTANT("deadline-from-receipt") ? clock_.Now() : node.mapped().made;
-  grants.deadline->Extend(grants.extended, grants.life);
+  grants.deadline->Extend(grants.extended, grants.life, node.mapped().wall_offset_ns);
 }
 
 void CacheLane::TakeInvalidate(const cache::v1::Invalidate& invalidate) {
@@ -458,7 +465,7 @@ void CacheLane::TakeInvalidate(const cache::v1::Invalidate& invalidate) {
     const GrantDeadline* const deadline = found->second.deadline.get();
     if (model::IsCollectionKey(invalidate.key())) {
       // Expired pages go too, because the next grant extends their deadline.
-      if (!(MUTANT("page-revived") && deadline->Load().IsOver(clock_.Now())))
+      if (!(MUTANT("page-revived") && deadline->IsOverNow(clock_)))
         observer_.CollectionInvalidated(invalidate.key(), deadline);
     } else if (const auto erased = cache_.Erase(invalidate.key(), deadline)) {
       observer_.Invalidated(*erased);

@@ -154,7 +154,8 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
     bool is_fill = false;
     bool is_query = false;
     bool no_grant = false;
-    Duration wait_max{0};  // for a fill's answer
+    Duration wait_max{0};        // for a fill's answer
+    int64_t wall_offset_ns = 0;  // see WallOffsetNs
   };
   // What was granted in one partition and term, by this stream.
   struct Grants {

@@ -14,6 +14,7 @@
 #ifndef RINGLEADER_CLIENT_CACHE_GRANT_DEADLINE_H_
 #define RINGLEADER_CLIENT_CACHE_GRANT_DEADLINE_H_
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 
@@ -22,6 +23,13 @@
 namespace ringleader::client {
 
 class CacheLane;
+
+// Returns how far the time of day is ahead of the boot-time clock. Steering moves both alike, so
+// this changes only when the time of day is set. That may be the only sign of a virtual machine's
+// pause. `now` must have been read before the call.
+inline int64_t WallOffsetNs(const Clock& clock, const Instant& now) {
+  return clock.WallMicros() * 1000 - now.boot.count();
+}
 
 // Whose grants they are: of which lane, in which of its streams, and in which partition and term.
 struct GrantOrigin {
@@ -38,13 +46,21 @@ class GrantDeadline {
 
   const GrantOrigin& origin() const { return origin_; }
 
-  static constexpr int64_t kNever = INT64_MIN / 4;  // differences of it don't overflow
+  static constexpr int64_t kNever = INT64_MIN / 4;             // differences of it don't overflow
+  static constexpr int64_t kNoWallOffset = INT64_MAX / 4 * 3;  // no time of day reaches it
 
   // A deadline by both clocks; it is over when either says so (HolderElapsed).
   struct Reading {
     int64_t raw_ns = kNever;
     int64_t boot_ns = kNever;
+    int64_t wall_offset_ns = kNoWallOffset;  // when the request was sent
 
+    // Returns the deadline with any jump ahead of the time of day counted as time that has passed.
+    Reading After(int64_t offset_ns) const {
+      if (offset_ns <= wall_offset_ns + kSleepMin.count()) return *this;
+      const int64_t lost_ns = offset_ns - wall_offset_ns + kSleepUncounted.count();
+      return {std::max(raw_ns - lost_ns, kNever), std::max(boot_ns - lost_ns, kNever), offset_ns};
+    }
     bool IsOver(const Instant& now) const { return WasOver(now, Duration(0)); }
     // Whether it was over already `ago` before now.
     bool WasOver(const Instant& now, Duration ago) const {
@@ -57,7 +73,7 @@ class GrantDeadline {
 
   // `sent`: when the request was sent that is being answered; never when the answer came. A life
   // that would take something back by either clock changes nothing.
-  void Extend(const Instant& sent, Duration life) {
+  void Extend(const Instant& sent, Duration life, int64_t wall_offset_ns = kNoWallOffset) {
     const int64_t raw_ns = (sent.raw + life).count();
     const int64_t boot_ns = (sent.boot + life).count();
     if (raw_ns < raw_ns_.load(std::memory_order_relaxed) ||
@@ -66,6 +82,7 @@ class GrantDeadline {
     }
     raw_ns_.store(raw_ns, std::memory_order_release);
     boot_ns_.store(boot_ns, std::memory_order_release);
+    wall_offset_ns_.store(wall_offset_ns, std::memory_order_release);
   }
 
   // Ends the deadline for every lookup, whatever staleness it accepts. Extend must not follow.
@@ -83,15 +100,23 @@ class GrantDeadline {
   }
   bool TakeUsed() const { return is_used_.exchange(false, std::memory_order_relaxed); }
 
+  // The offset is stored last and loaded first, so an old deadline never has a newer one.
   Reading Load() const {
+    const int64_t wall_offset_ns = wall_offset_ns_.load(std::memory_order_acquire);
     const int64_t boot_ns = boot_ns_.load(std::memory_order_acquire);
-    return {raw_ns_.load(std::memory_order_acquire), boot_ns};
+    return {raw_ns_.load(std::memory_order_acquire), boot_ns, wall_offset_ns};
+  }
+  bool IsOverNow(const Clock& clock) const {
+    const Reading reading = Load();
+    const Instant now = clock.Now();
+    return reading.After(WallOffsetNs(clock, now)).IsOver(now);
   }
 
  private:
   const GrantOrigin origin_ = {};
   std::atomic<int64_t> raw_ns_{kNever};
   std::atomic<int64_t> boot_ns_{kNever};
+  std::atomic<int64_t> wall_offset_ns_{kNoWallOffset};
   std::atomic<bool> is_revoked_{false};
   mutable std::atomic<bool> is_used_{false};
 };

@@ -272,7 +272,9 @@ inline const ItemCache::Entry* ItemCache::Hit(ReadSections::Section& section, ab
   entry->deadline->MarkUsed();
   // A check that is older than the read tells nothing of it.
   const std::chrono::milliseconds checked_before(MUTANT("deadline-checked-before") ? 100 : 0);
-  if (deadline.WasOver(now, stale_max + checked_before)) return nullptr;
+  const int64_t offset_ns =
+      MUTANT("hit-survives-clock-jump") ? deadline.wall_offset_ns : WallOffsetNs(clock_, now);
+  if (deadline.After(offset_ns).WasOver(now, stale_max + checked_before)) return nullptr;
   section.Count();
   if (const uint64_t weight = hits_by_table_.Sample())
     hits_by_table_.Add(TableOfCacheKey(key), weight);
@@ -318,7 +320,7 @@ std::optional<ItemCache::Held> ItemCache::Peek(absl::string_view key) const {
   const GrantDeadline::Reading deadline = entry->deadline->Load();
   if (!entry->in_place.load(std::memory_order_acquire)) return std::nullopt;
   return Held{.is_absent = entry->kind == Entry::Kind::kAbsent,
-              .is_over = deadline.IsOver(clock_.Now()),
+              .is_over = deadline.After(WallOffsetNs(clock_, clock_.Now())).IsOver(clock_.Now()),
               .version = entry->version,
               .origin = entry->deadline->origin()};
 }
@@ -329,7 +331,7 @@ void ItemCache::PeekPages(absl::FunctionRef<void(absl::string_view, const Held&)
     for (const Shard::Queue* queue : {&shard->window, &shard->queue}) {
       for (const Entry& entry : *queue) {
         if (entry.kind != Entry::Kind::kPage) continue;
-        visit(entry.collection(), {.is_over = entry.deadline->Load().IsOver(clock_.Now()),
+        visit(entry.collection(), {.is_over = entry.deadline->IsOverNow(clock_),
                                    .version = entry.version,
                                    .origin = entry.deadline->origin()});
       }
@@ -347,7 +349,7 @@ void ItemCache::LendTo(Borrowers& borrowers) {
 std::optional<ItemCache::Loan> ItemCache::Lend(absl::string_view key) const {
   const uint64_t hash = HashOf(key);
   const Entry* const entry = ShardOf(hash).Find(hash, key);
-  if (entry == nullptr || entry->deadline->Load().IsOver(clock_.Now())) return std::nullopt;
+  if (entry == nullptr || entry->deadline->IsOverNow(clock_)) return std::nullopt;
   Loan loan{.hash = hash, .deadline = entry->deadline, .table = TableOfCacheKey(key)};
   if (entry->kind == Entry::Kind::kItem) loan.item = entry->item().Unpack();
   if (entry->kind == Entry::Kind::kPage)

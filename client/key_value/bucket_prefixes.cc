@@ -3,8 +3,11 @@
 #include <algorithm>
 
 #include "client/client_request.h"
+#include "client/errors.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/handles.h"
+#include "common/probes/mutants.h"
+#include "model/item_codec.h"
 
 namespace ringleader {
 namespace key_value {
@@ -13,6 +16,16 @@ namespace {
 using BucketValues = std::map<std::string, std::string>;
 
 constexpr uint64_t kEntriesBytesMax = 256 << 20;
+// A read starts again when the partition's leader has changed, or has forgotten the changes.
+constexpr int kWholeReadsMax = 4;
+// Writes that are faster than the reader would keep it from ever reaching the newest change.
+constexpr int kPagesOfChangesMax = 256;
+
+absl::Status CheckEntriesBytes(uint64_t bytes) {
+  if (bytes <= kEntriesBytesMax) return absl::OkStatus();
+  return InvalidForBucket(
+      "the entries exceed 256 MiB; read a longer prefix, or list the keys and get each");
+}
 
 absl::Status CheckPrefix(const BucketHandle& bucket, absl::string_view prefix) {
   return prefix.empty() ? absl::OkStatus() : CheckBucketKey(bucket, prefix, "prefix");
@@ -42,37 +55,95 @@ std::shared_ptr<PageCursor> CursorOf(const BucketHandle& bucket,
       bucket.is_ordered() ? PageCursor::Kind::kQuery : PageCursor::Kind::kScan, std::move(read));
 }
 
-// Returns the size of the entry.
-absl::StatusOr<uint64_t> AddBucketEntry(Item item, BucketValues& values) {
-  ASSIGN_OR_RETURN(std::string key, Get<std::string>(item, kBucketKey));
-  std::string value = TakeBucketValue(item);
-  const uint64_t bytes = key.size() + value.size() + kBesideEntryBytes;
-  values.emplace_hint(values.end(), std::move(key), std::move(value));
-  return bytes;
-}
+// CollectedEntries joins pages, of which a later one replaces the keys of an earlier one.
+struct CollectedEntries {
+  absl::Status Add(Item item, bool is_deleted, const Clock& clock) {
+    ASSIGN_OR_RETURN(std::string key, Get<std::string>(item, kBucketKey));
+    if (const auto old = values.extract(key))
+      bytes -= key.size() + old.mapped().size() + kBesideEntryBytes;
+    if (is_deleted || MillisToExpiry(item, kBucketExpiry, clock) <= 0) return absl::OkStatus();
+    std::string value = TakeBucketValue(item);
+    bytes += key.size() + value.size() + kBesideEntryBytes;
+    values.emplace_hint(values.end(), std::move(key), std::move(value));
+    return CheckEntriesBytes(bytes);
+  }
 
-Future<absl::StatusOr<BucketEntries>> CollectEntries(BucketHandle bucket,
-                                                     std::shared_ptr<PageCursor> cursor,
-                                                     const Clock& clock) {
-  BucketEntries entries;
+  absl::Status AddPage(const data::v1::Response& response, const Clock& clock) {
+    RETURN_IF_ERROR(client::StatusOfResponse(response));
+    const data::v1::Page& page = response.page();
+    for (const bool is_deleted : {false, true}) {
+      for (const std::string& encoded : is_deleted ? page.deleted_keys() : page.items()) {
+        ASSIGN_OR_RETURN(Item item, model::DecodeItem(encoded));
+        RETURN_IF_ERROR(Add(std::move(item), is_deleted, clock));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  BucketValues values;
   uint64_t bytes = 0;
-  for (int pages = 1; cursor->has_more(); ++pages) {
+};
+
+// The first page of an ordered bucket may come from the cache.
+Future<absl::StatusOr<BucketEntries>> CollectEntries(BucketHandle bucket, std::string prefix,
+                                                     const Clock& clock) {
+  const std::shared_ptr<PageCursor> cursor = CursorOf(bucket, ReadOfPrefix(bucket, prefix));
+  CollectedEntries collected;
+  while (cursor->has_more()) {
     auto next = cursor->NextAsync();
     PageCursor::Page page = co_await next;
     if (!page.ok()) co_return InBucket(bucket, page.status());
-    entries.is_snapshot = bucket.is_ordered() && pages == 1;
-    for (Item& item : *page) {
-      if (MillisToExpiry(item, kBucketExpiry, clock) <= 0) continue;
-      const absl::StatusOr<uint64_t> added = AddBucketEntry(std::move(item), entries.values);
-      if (!added.ok()) co_return InBucket(bucket, added.status());
-      bytes += *added;
+    if (bucket.is_ordered() && cursor->has_more()) {
+      auto whole = ReadWholePrefix(bucket, prefix, CheckEntriesBytes);
+      co_return co_await whole;
     }
-    if (bytes > kEntriesBytesMax) {
-      co_return InBucket(bucket, InvalidForBucket("the entries exceed 256 MiB; read a longer "
-                                                  "prefix, or list the keys and get each"));
+    for (Item& item : *page) {
+      const absl::Status added = collected.Add(std::move(item), /*is_deleted=*/false, clock);
+      if (!added.ok()) co_return InBucket(bucket, added);
     }
   }
-  co_return entries;
+  co_return BucketEntries{std::move(collected.values), bucket.is_ordered(), {}};
+}
+
+Future<data::v1::Response> ExecuteIn(const BucketHandle& bucket, const data::v1::Request& request) {
+  return Future<data::v1::Response>::Start(
+      [&](auto done) { Handles::ClientOf(bucket).Execute(request, std::move(done)); });
+}
+
+// The first page has a position. After the last one, the keys that were written since that position
+// are read again, until a response reaches the newest write. All keys are current at that moment.
+Future<absl::StatusOr<BucketEntries>> JoinPages(
+    BucketHandle bucket, std::string prefix, std::function<absl::Status(uint64_t bytes)> may_hold) {
+  absl::StatusOr<data::v1::Request> request = WatchedPrefix(bucket, prefix);
+  if (!request.ok()) co_return InBucket(bucket, request.status());
+  request->set_wants_time(true);
+  data::v1::Query& query = *request->mutable_query();
+  query.set_consistency(data::v1::CONSISTENCY_LINEARIZABLE);
+  query.mutable_since()->Clear();
+  CollectedEntries collected;
+  for (int reads = 0, changes = 0; reads <= kWholeReadsMax && changes <= kPagesOfChangesMax;) {
+    const bool has_position = query.exclusive_start_key().empty();
+    auto sent = ExecuteIn(bucket, *request);
+    const data::v1::Response response = co_await sent;
+    const data::v1::Page& page = response.page();
+    if (has_position) *query.mutable_since() = page.position();
+    if (has_position && !page.only_changes()) {
+      collected = {};
+      ++reads;
+    }
+    changes += page.only_changes() ? 1 : 0;
+    absl::Status added = collected.AddPage(response, Handles::RuntimeOf(bucket).clock());
+    if (added.ok()) added = may_hold(collected.bytes);
+    if (!added.ok()) co_return InBucket(bucket, added);
+    query.set_exclusive_start_key(page.last_evaluated_key());
+    if (page.last_evaluated_key().empty() && !page.more_changes() &&
+        (has_position || MUTANT("entries-join-torn-pages"))) {
+      co_return BucketEntries{std::move(collected.values), true, {}};
+    }
+  }
+  co_return InBucket(bucket, MakeError(ErrorKind::kThrottled,
+                                       "the entries were not read as one state, because the writes "
+                                       "were too frequent; read a longer prefix, or try again"));
 }
 
 Future<std::vector<absl::Status>> DeleteListedKeys(const BucketHandle& bucket,
@@ -151,6 +222,11 @@ void ReadPrefixPage(const BucketHandle& bucket, absl::string_view prefix, bool k
                       : client.ScanAsync(bucket.name(), *read, std::move(take));
 }
 
+Future<absl::StatusOr<BucketEntries>> ReadWholePrefix(
+    BucketHandle bucket, std::string prefix, std::function<absl::Status(uint64_t bytes)> may_hold) {
+  return JoinPages(std::move(bucket), std::move(prefix), std::move(may_hold));
+}
+
 absl::StatusOr<data::v1::Request> WatchedPrefix(const BucketHandle& bucket,
                                                 absl::string_view prefix) {
   if (!bucket.is_ordered()) {
@@ -182,8 +258,7 @@ absl::StatusOr<BucketEntries> BucketHandle::Entries(absl::string_view prefix) co
 }
 
 Future<absl::StatusOr<BucketEntries>> BucketHandle::EntriesAsync(absl::string_view prefix) const {
-  return key_value::CollectEntries(
-      *this, key_value::CursorOf(*this, key_value::ReadOfPrefix(*this, prefix)), runtime_->clock());
+  return key_value::CollectEntries(*this, std::string(prefix), runtime_->clock());
 }
 
 absl::StatusOr<uint64_t> BucketHandle::DeletePrefix(absl::string_view prefix) const {

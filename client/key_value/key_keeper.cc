@@ -6,7 +6,6 @@
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/handles.h"
 #include "client/table/error_hints.h"
-#include "common/process/features.h"
 #include "model/kept_key.h"
 
 namespace ringleader {
@@ -27,15 +26,13 @@ absl::Status CheckKeptValue(const BucketHandle& bucket, const KeptValue& kept) {
   if (kept.term < model::kKeptTermMin || kept.term > model::kKeptTermMax)
     return InvalidForBucket("the term must be between 3 seconds and an hour");
   const client::ClusterMap& map = Handles::RuntimeOf(bucket).router().map();
-  const absl::Status usable =
-      RequireFeature(map.cluster_version(), feature::kKeyValue, "kept keys");
-  if (!usable.ok()) return InvalidForBucket(usable.message());
   const client::MapTable* const table = map.FindTable(bucket.name());
   if (table == nullptr) return absl::OkStatus();
   if (table->description.schema().replication().id() != 0)
     return InvalidForBucket("a global table cannot hold kept keys; use another bucket");
   if (!table->schema.expiry_attribute.empty()) return absl::OkStatus();
-  return InvalidForBucket("a kept key needs the table's expiry; `ringctl kv create` turns it on");
+  return InvalidForBucket("a kept key needs the table's expiry; run `ringctl table update ",
+                          bucket.name(), " --expiry expires`");
 }
 
 Callback<WriteResult> ReportKeptWrite(const BucketHandle& bucket, absl::string_view key,

@@ -8,7 +8,6 @@
 #include "client/key_value/bucket_items.h"
 #include "client/table/error_hints.h"
 #include "client/table_messages.h"
-#include "common/base/logging.h"
 
 namespace ringleader::key_value {
 namespace {
@@ -64,7 +63,6 @@ class TableOpening : public std::enable_shared_from_this<TableOpening> {
         done_(std::move(done)) {}
 
   void Start() {
-    if (FindActiveTable(runtime_, name_) != nullptr) return AwaitTable();
     coordinator::v1::TableRequest request;
     request.set_name(name_);
     Call("DescribeTable", request, &TableOpening::Described);
@@ -106,39 +104,12 @@ class TableOpening : public std::enable_shared_from_this<TableOpening> {
   void AwaitTable() {
     const model::TableSchema* const table = FindActiveTable(runtime_, name_);
     const Duration left = deadline_ - runtime_.router().Now();
-    if (table != nullptr) {
-      const absl::StatusOr<OpenedTable> opened = OpenedAs(runtime_, *table, shape_);
-      if (!opened.ok() || !may_create_ ||
-          table->expiry_attribute == shape_.options.expiry_attribute)
-        return done_(opened);
-      if (!std::exchange(restores_expiry_, true)) return RestoreExpiry(table->id);
-      if (left <= Duration(0)) return done_(opened);
-    }
+    if (table != nullptr) return done_(OpenedAs(runtime_, *table, shape_));
     if (left <= Duration(0)) {
       return Fail(
           MakeError(ErrorKind::kTableInUse, "the table is being created or deleted; try again"));
     }
     runtime_.router().WhenMapChanges(left, [self = shared_from_this()] { self->AwaitTable(); });
-  }
-
-  void RestoreExpiry(uint64_t table) {
-    auto request =
-        client::UpdateTableRequestOf(name_, {.expiry_attribute = shape_.options.expiry_attribute});
-    if (!request.ok()) return Fail(request.status());
-    request->set_id(table);
-    request->set_request_id(runtime_.NewId());
-    Call("UpdateTable", *request, &TableOpening::ExpiryRestored);
-  }
-
-  // Every call hides expired items by itself, so a failure only postpones their deletion.
-  void ExpiryRestored(const absl::Status& status) {
-    if (!status.ok()) {
-      LogWarning("Ringleader does not delete the expired items of ", name_,
-                 " until its expiry attribute is set to \"", shape_.options.expiry_attribute,
-                 "\": ", status.message());
-      deadline_ = Duration(0);
-    }
-    AwaitTable();
   }
 
   client::RequestClient& client_;
@@ -149,7 +120,6 @@ class TableOpening : public std::enable_shared_from_this<TableOpening> {
   const bool may_create_;
   Callback<OpenedTable> done_;
   Duration deadline_{0};  // for the map to follow the latest call
-  bool restores_expiry_ = false;
 };
 
 }  // namespace
@@ -173,9 +143,7 @@ const TableShape& LocksShape() {
 void OpenTableAsync(client::RequestClient& client, Runtime& runtime, absl::string_view name,
                     const TableShape& shape, bool may_create, Callback<OpenedTable> done) {
   const model::TableSchema* const table = FindActiveTable(runtime, name);
-  if (table != nullptr &&
-      (!may_create || table->expiry_attribute == shape.options.expiry_attribute))
-    return done(OpenedAs(runtime, *table, shape));
+  if (table != nullptr) return done(OpenedAs(runtime, *table, shape));
   std::make_shared<TableOpening>(client, runtime, name, shape, may_create, std::move(done))
       ->Start();
 }

@@ -27,8 +27,8 @@ struct OpenedTable {
 // Waits until the table is active, and checks its key and its expiry attribute. For a table in the
 // client's map it sends no request, and so needs neither a permission nor a metadata leader.
 //
-// A restore or an import leaves expiry off. Such a table opens, and `may_create` turns expiry on
-// again. A caller that only reads must not do so, because the nodes then delete items.
+// It never changes a table that exists. One without expiry opens as it is, because it may be no
+// bucket, and turning expiry on would delete its items.
 absl::StatusOr<OpenedTable> OpenTable(Client& client, absl::string_view name,
                                       const TableShape& shape, bool may_create);
 // Does the same on the executor. `done` may run before this returns.

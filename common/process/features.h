@@ -1,7 +1,7 @@
 // The features that the last release would misread, each with the cluster version that turns it on.
 // Other code asks for a feature by name, and compares no version numbers:
 //
-//   if (!HasFeature(metadata.cluster_version(), feature::kSnapshots)) return;
+//   if (!HasFeature(metadata.cluster_version(), feature::kName)) return;
 // Each release deletes the features of the one before, because it runs only beside that one.
 #ifndef RINGLEADER_COMMON_PROCESS_FEATURES_H_
 #define RINGLEADER_COMMON_PROCESS_FEATURES_H_
@@ -27,15 +27,9 @@ constexpr bool HasFeature(uint32_t cluster_version, const Feature& needed) {
 absl::Status RequireFeature(uint32_t cluster_version, const Feature& needed,
                             absl::string_view subjects);
 
-namespace feature {
+// Cluster version 13 has no feature of its own yet.
+namespace feature {}
 
-inline constexpr Feature kCallReceipts{12};  // receipts, by which a call of an AWS SDK applies once
-inline constexpr Feature kSnapshots{12};     // exports that hold one moment
-inline constexpr Feature kTimedTokens{12};   // fencing tokens that rise through a restore
-inline constexpr Feature kKeptVersion{12};   // a recovery of the metadata that keeps the version
-inline constexpr Feature kKeyValue{12};      // kept keys and the key-value service
-
-}  // namespace feature
 }  // namespace ringleader
 
 #endif  // RINGLEADER_COMMON_PROCESS_FEATURES_H_

@@ -7,9 +7,11 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "common/probes/mutants.h"
 #include "coordinator/control/leader_route.h"
 #include "coordinator/control/node_reports.h"
 #include "coordinator/control/opening.h"
+#include "coordinator/control/relocation.h"
 #include "coordinator/health/health.h"
 #include "coordinator/health/process_checks.h"
 #include "coordinator/health/replica_lag.h"
@@ -104,6 +106,7 @@ void Director::LeadershipChanged(bool leads) {
   // What was reported to an earlier leadership is old: nodes attend anew.
   observations_.clear();
   statistics_ = {};
+  reset_ms_ = clock_.WallMicros() / 1000;
   still_voters_.Clear();
   lagging_.Clear();
   gateways_.Clear();
@@ -123,7 +126,19 @@ void Director::LeadershipChanged(bool leads) {
   balancer_.disputes().Load(store_.metadata(), clock_.Now());
 }
 
+// Silence during its own pause says nothing about the nodes, so the leader starts as a new one
+// does.
+void Director::NoticePause() {
+  const Instant now = clock_.Now();
+  const Duration gap = WaiterElapsed(std::exchange(awake_, now).value_or(now), now);
+  if (store_.leads() && gap >= options_.balancer.alive_timeout / 2 &&
+      !MUTANT("paused-leader-blames-nodes")) {
+    ForgetNodes();
+  }
+}
+
 void Director::Tick() {
+  NoticePause();
   ++ticks_;
   FollowRoster();
   if (ticks_ % kVerdictTicks == 0) UpdateVerdict();
@@ -180,6 +195,7 @@ void Director::ActSoon() {
 // --- Deciding -----------------------------------------------------------------------------------
 
 void Director::Decide() {
+  NoticePause();
   if (commands_under_way_ > 0) return;  // it would decide the same again
   const Instant now = clock_.Now();
   if (!store_.metadata().formed() || !store_.is_settled() || store_.is_outdated()) return;
@@ -466,6 +482,19 @@ absl::Status Director::OrderTransfer(uint64_t partition, uint64_t to_node) {
   return absl::NotFoundError("no voter on " + NodeLabel(store_.metadata(), to_node));
 }
 
+// This leader has had every report about a table that was just created, so that was empty then.
+std::vector<v1::Statistics> Director::StatisticsOf(const v1::Table& table) const {
+  constexpr int64_t kNewTableMs = 10'000;
+  std::vector<v1::Statistics> all =
+      statistics_.Describe(table, store_.metadata().partitions().size());
+  if (table.created_ms() < std::max(reset_ms_, clock_.WallMicros() / 1000 - kNewTableMs))
+    return all;
+  for (v1::Statistics& each : all) {
+    if (each.counted_ms() == 0) each.set_counted_ms(table.created_ms());
+  }
+  return all;
+}
+
 v1::StatusResponse Director::DescribeHealth(bool with_round_trips) const {
   const Instant now = clock_.Now();
   std::set<uint64_t> coordinators_alive = coordinators_.Responsive(now);
@@ -485,6 +514,9 @@ v1::StatusResponse Director::DescribeHealth(bool with_round_trips) const {
     health.clear_alarms();  // they would only show that no node reports
     health.add_alarms(OutdatedReason(store_));
     return health;
+  }
+  for (const std::string& alarm : {UnconfirmedMove(store_.metadata()), job_alarm_()}) {
+    if (!alarm.empty()) health.add_alarms(alarm);
   }
   AddUsage(store_.metadata(), observations_, statistics_, health);
   AddLags(store_.metadata(), observations_, health);

@@ -15,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -118,6 +119,10 @@ class Director {
     gateways_.Take(std::move(report), clock_.Now());
   }
   v1::StatusResponse DescribeHealth(bool with_round_trips = false) const;
+  // `alarm` returns why no job runs, or an empty string.
+  void SetJobAlarm(std::function<std::string()> alarm) { job_alarm_ = std::move(alarm); }
+  // Returns the sizes of a table and its indexes. Their `counted_ms` is 0 if they are unknown.
+  std::vector<v1::Statistics> StatisticsOf(const v1::Table& table) const;
   // Returns true if this coordinator has not followed the metadata for watch_stale_max.
   bool IsStale() const {
     return WaiterElapsed(followed_, clock_.Now()) >= options_.watch_stale_max;
@@ -126,7 +131,6 @@ class Director {
   void Collect(MetricSink& sink) const;
 
   const Observations& observations() const { return observations_; }
-  const TableStatistics& statistics() const { return statistics_; }
   const ClockOffsets& clocks() const { return clocks_; }
   ClockRates& clock_rates() { return clock_rates_; }
   // The nodes get these with the next wall time.
@@ -168,6 +172,7 @@ class Director {
   };
 
   void Tick();
+  void NoticePause();
   // Decides and tells the watchers without waiting for the next tick.
   void ActSoon();
   void Decide();
@@ -202,6 +207,9 @@ class Director {
   MetadataCopies copies_;
   Observations observations_;
   TableStatistics statistics_;
+  int64_t reset_ms_ = 0;          // when the observations and the statistics were last dropped
+  std::optional<Instant> awake_;  // at the last tick or decision
+  std::function<std::string()> job_alarm_ = [] { return std::string(); };
   Instant wall_time_sent_;
   ClockOffsets clocks_;
   ClockRates clock_rates_{clock_};

@@ -148,7 +148,7 @@ class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<J
 
 Fence CurrentFence(const MetadataStore& store) {
   if (!store.leads() || store.metadata().partitions().empty() || !store.suspension().empty() ||
-      !store.is_settled() || store.is_outdated() ||
+      !store.is_settled() || store.may_be_copied() || store.is_outdated() ||
       store.metadata().jobs().records().contains(jobs::kMovedKey))
     return {};
   return {store.leading_term() + store.metadata().fence_offset()};

@@ -24,6 +24,7 @@ void TakeNodeFields(const v1::NodeReport& report, NodeSeen& seen) {
   seen.draining = report.draining();
   seen.disk_stalled = report.disk_stalled();
   seen.disk_full = report.disk_full();
+  seen.forgets_receipts = report.forgets_receipts();
   seen.encrypted = report.encrypted();
   seen.free_bytes = report.free_bytes();
   seen.free_bytes_min = report.free_bytes_min();

@@ -22,9 +22,15 @@ constexpr Duration kMembersWait = std::chrono::milliseconds(1200);
 // A restart applies the log as far as the progress record says, which lags by less than this. It
 // would otherwise serve a map from before the marks.
 constexpr Duration kStoreAddressAfter = std::chrono::seconds(2);
+// A leader from a copied directory has made the jobs wait within this time.
+constexpr Duration kFollowedLongEnough = std::chrono::seconds(2);
 
 // Returns true if the record makes the cluster call a function, a region or a backup location.
 bool ReachesOutside(const v1::JobRecord& record) {
+  if (record.key() == jobs::kLocationKey) {
+    backup::v1::KnownLocation location;
+    return location.ParseFromString(record.value()) && location.writer_sequence() != 0;
+  }
   if (!record.key().starts_with(jobs::kJobKeyPrefix)) {
     return record.key().starts_with(jobs::kTriggerKeyPrefix) ||
            record.key().starts_with(jobs::kPeerKeyPrefix);
@@ -33,6 +39,7 @@ bool ReachesOutside(const v1::JobRecord& record) {
   if (!job.ParseFromString(record.value())) return true;
   const v1::JobInfo::State state = job.info().state();
   return job.info().kind() != v1::JobInfo::KIND_UPKEEP &&
+         job.info().kind() != v1::JobInfo::KIND_SNAPSHOT &&
          (state == v1::JobInfo::STATE_RUNNING || state == v1::JobInfo::STATE_STOPPING);
 }
 
@@ -71,10 +78,14 @@ Relocation::Relocation(Director& director, Formation& formation, const Clock& cl
   store_.set_settled(!formation_.members().has_moved() || MUTANT("copy-trusts-addresses"));
   // `ringleader start` may choose other ports at each start, and needs no --join then.
   if (!MayBeCopy()) formation_.members().Trust();
+  const std::string& last_directory = formation_.members().identity().directory();
+  store_.set_may_be_copied(store_.is_settled() && !last_directory.empty() && MayBeCopy() &&
+                           !MUTANT("copied-directory-runs-jobs"));
 }
 
 void Relocation::Maintain() {
   LookForOriginal();
+  if (store_.may_be_copied()) return JudgeDirectory();
   if (store_.is_settled()) {
     if (!settled_.has_value() || WaiterElapsed(*settled_, clock_.Now()) >= kStoreAddressAfter)
       formation_.members().Settle(directory_);
@@ -87,6 +98,36 @@ void Relocation::Maintain() {
   } else if (store_.leads()) {
     SettleAsLeader();
   }
+}
+
+void Relocation::JudgeDirectory() {
+  if (!store_.leads()) {
+    const bool follows =
+        store_.leader() != 0 && store_.leader() != formation_.members().identity().coordinator();
+    if (!follows) return follows_since_.reset();
+    if (!follows_since_.has_value()) follows_since_ = clock_.Now();
+    store_.set_may_be_copied(WaiterElapsed(*follows_since_, clock_.Now()) < kFollowedLongEnough);
+    return;
+  }
+  const std::optional<v1::Command> command = CommandToHoldJobs();
+  if (!command.has_value()) return store_.set_may_be_copied(false);
+  if (commands_under_way_ > 0) return;
+  ++commands_under_way_;
+  store_.Propose(*command, [this](const CommandOutcome&) { --commands_under_way_; });
+}
+
+std::optional<v1::Command> Relocation::CommandToHoldJobs() const {
+  const auto& records = store_.metadata().jobs().records();
+  const auto reaches_outside = [](const auto& each) { return ReachesOutside(each.second); };
+  if (!MayBeCopy() || records.contains(jobs::kMovedKey) ||
+      std::ranges::none_of(records, reaches_outside)) {
+    return std::nullopt;
+  }
+  v1::Command command;
+  v1::JobRecord& moved = *command.mutable_change_jobs()->add_records();
+  moved.set_key(jobs::kMovedKey);
+  moved.set_value(formation_.members().former_address());
+  return command;
 }
 
 void Relocation::Heard(const v1::HelloResponse& said) {
@@ -174,14 +215,7 @@ std::vector<v1::Command> Relocation::CommandsToSettle() const {
     commands.push_back(MarkNode(record, metadata.cluster_version()));
     commands.emplace_back().mutable_set_node_alive()->set_node(id);
   }
-  const auto& records = metadata.jobs().records();
-  const auto reaches_outside = [](const auto& each) { return ReachesOutside(each.second); };
-  if (MayBeCopy() && !records.contains(jobs::kMovedKey) &&
-      std::ranges::any_of(records, reaches_outside)) {
-    v1::JobRecord& moved = *commands.emplace_back().mutable_change_jobs()->add_records();
-    moved.set_key(jobs::kMovedKey);
-    moved.set_value(formation_.members().former_address());
-  }
+  if (std::optional<v1::Command> hold = CommandToHoldJobs()) commands.push_back(*std::move(hold));
   return commands;
 }
 
@@ -206,8 +240,10 @@ std::string UnconfirmedMove(const Metadata& metadata) {
   const auto moved = metadata.jobs().records().find(jobs::kMovedKey);
   if (moved == metadata.jobs().records().end()) return "";
   return absl::StrCat(
-      "No backup, trigger or replication runs, because this cluster was at ", moved->second.value(),
-      " and may be a copy. If it has moved, and the original will never run again, run "
+      "No backup, trigger or replication runs, because this cluster has left its directory or its "
+      "address ",
+      moved->second.value(),
+      ", and may be a copy. If it has moved, and the original will never run again, run "
       "`ringctl cluster confirm-move`.");
 }
 
@@ -215,17 +251,20 @@ void ConfirmMove(MetadataStore& store, Formation& formation, const MetadataStore
   if (!store.leads()) return done({v1::ERROR_NOT_LEADER, "not the metadata leader"});
   const auto moved = store.metadata().jobs().records().find(jobs::kMovedKey);
   if (moved == store.metadata().jobs().records().end()) return done({});
-  formation.FindMember(
-      0, moved->second.value(), [&store, done, record = moved->second](const auto& original) {
-        if (original.has_value()) {
-          return done({v1::ERROR_INVALID, absl::StrCat("this cluster is a copy of the one at ",
-                                                       record.value(), ". ", kCopyAdvice)});
-        }
-        v1::Command command;
-        v1::JobRecord& removed = *command.mutable_change_jobs()->add_records() = record;
-        removed.clear_value();
-        store.Propose(std::move(command), done);
-      });
+  const auto confirm = [&store, done, record = moved->second](bool has_original) {
+    if (has_original) {
+      return done({v1::ERROR_INVALID, absl::StrCat("this cluster is a copy of the one at ",
+                                                   record.value(), ". ", kCopyAdvice)});
+    }
+    v1::Command command;
+    v1::JobRecord& removed = *command.mutable_change_jobs()->add_records() = record;
+    removed.clear_value();
+    store.Propose(std::move(command), done);
+  };
+  const std::string& address = moved->second.value();
+  if (std::ranges::count(formation.members().AddressList(), address) > 0) return confirm(false);
+  formation.FindMember(0, address,
+                       [confirm](const auto& original) { confirm(original.has_value()); });
 }
 
 }  // namespace ringleader::coordinator

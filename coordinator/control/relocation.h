@@ -9,6 +9,9 @@
 //   it reaches a settled member   the cluster has stayed, and only this coordinator has moved
 //   it becomes the leader         it marks the address of each server that has not called as former
 //
+// A coordinator that starts in another directory at its old address serves at once, but may be a
+// copy on another machine. If it leads before it has followed, the jobs wait as after a move.
+//
 // Threads: the control executor.
 #ifndef RINGLEADER_COORDINATOR_CONTROL_RELOCATION_H_
 #define RINGLEADER_COORDINATOR_CONTROL_RELOCATION_H_
@@ -37,6 +40,8 @@ class Relocation {
 
  private:
   void LookForOriginal();
+  void JudgeDirectory();
+  std::optional<v1::Command> CommandToHoldJobs() const;
   void SettleAsLeader();
   std::vector<v1::Command> CommandsToSettle() const;
   bool HasCalled(uint64_t node) const;
@@ -50,6 +55,7 @@ class Relocation {
   const std::string directory_;
   const std::function<void(const absl::Status&)> failed_;
   std::optional<Instant> leads_since_;
+  std::optional<Instant> follows_since_;
   std::optional<uint64_t> settles_at_version_;  // of the map of a settled member
   size_t commands_under_way_ = 0;
   std::optional<Instant> settled_;  // unless the process has started at its last address

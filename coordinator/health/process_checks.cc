@@ -37,6 +37,34 @@ void AddSettingWarnings(const Metadata& metadata, const Observations& seen,
   }
 }
 
+// A new metadata leader takes a node for alive until it has been silent for a while.
+void AddUnreportedAlarm(const Metadata& metadata, const Observations& seen,
+                        v1::StatusResponse& status) {
+  ProcessNames names;
+  for (const auto& [id, record] : metadata.nodes()) {
+    const auto found = seen.find(id);
+    if (record.node().alive() && record.node().state() != v1::NODE_STATE_REMOVED &&
+        (found == seen.end() || !found->second.complete)) {
+      names.push_back(NodeLabel(metadata, id));
+    }
+  }
+  if (names.empty()) return;
+  status.add_alarms(absl::StrCat("The metadata leader has no report yet from ", ProcessList(names),
+                                 ". A node that runs reports within seconds."));
+}
+
+void AddReceiptWarning(const Metadata& metadata, const Observations& seen,
+                       v1::StatusResponse& status) {
+  ProcessNames names;
+  for (const auto& [id, node] : seen) {
+    if (node.forgets_receipts && !node.hung_up) names.push_back(NodeLabel(metadata, id));
+  }
+  if (names.empty()) return;
+  status.add_warnings(absl::StrCat("Receipts end early on ", ProcessList(names),
+                                   ", so a late retry of a write can apply twice. Raise --memory "
+                                   "there, or add nodes."));
+}
+
 // Only the metadata leader's own link decides whether a coordinator counts as unresponsive.
 void AddCoordinatorLinkWarnings(const Metadata& metadata,
                                 const std::map<uint64_t, v1::ProcessState>& coordinators,
@@ -93,6 +121,8 @@ void AddProcessChecks(const Metadata& metadata, const Observations& seen,
     if (gateway.state() == v1::Gateway::STATE_READY)
       check("gateway " + gateway.name(), gateway.process());
   }
+  AddUnreportedAlarm(metadata, seen, status);
+  AddReceiptWarning(metadata, seen, status);
   AddSettingWarnings(metadata, seen, coordinators, status);
   AddCoordinatorLinkWarnings(metadata, coordinators, status);
 }

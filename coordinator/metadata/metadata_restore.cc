@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "common/process/features.h"
 #include "common/process/recovery_margin.h"
 #include "coordinator/metadata/metadata.h"
+#include "coordinator/metadata/replay_gates.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -30,7 +30,7 @@ v1::MetadataImage MergeForRestore(v1::MetadataImage copy, const v1::MetadataImag
   copy.set_revision(std::max(copy.revision(), current.revision()));
   // New coordinators form at their newest version, which the nodes may be unable to run.
   const bool keeps_version = copy.plan().formation() != current.plan().formation() &&
-                             HasFeature(current.cluster_version(), feature::kKeptVersion);
+                             HasFeature(current.cluster_version(), replay::kKeptVersion);
   if (!keeps_version)
     copy.set_cluster_version(std::max(copy.cluster_version(), current.cluster_version()));
   copy.set_job_revision(std::max(copy.job_revision(), current.job_revision()) +

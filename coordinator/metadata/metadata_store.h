@@ -66,6 +66,9 @@ class MetadataStore : public MetadataObserver {
   // (control/relocation.h). The coordinator then passes none of them on, and calls none.
   bool is_settled() const { return is_settled_; }
   void set_settled(bool is_settled) { is_settled_ = is_settled; }
+  // True until Relocation has judged a directory that may be a copy. No job runs meanwhile.
+  bool may_be_copied() const { return may_be_copied_; }
+  void set_may_be_copied(bool may_be_copied) { may_be_copied_ = may_be_copied; }
 
   // Returns the oldest cluster version that this build runs.
   uint32_t oldest_version() const { return oldest_version_; }
@@ -104,6 +107,7 @@ class MetadataStore : public MetadataObserver {
   Metadata metadata_;
   std::string suspension_;
   bool is_settled_ = true;
+  bool may_be_copied_ = false;
   replication::Term term_ = 0;  // in which it leads
   size_t proposing_ = 0;        // on their way to the log
   std::map<replication::Index, Waiting> waiting_;

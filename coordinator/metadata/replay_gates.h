@@ -29,6 +29,7 @@ inline constexpr Feature kDisputes{9};
 inline constexpr Feature kTrimmedRecords{9};
 inline constexpr Feature kClosingShards{10};
 inline constexpr Feature kServerNames{10};
+inline constexpr Feature kKeptVersion{12};
 
 }  // namespace ringleader::coordinator::replay
 

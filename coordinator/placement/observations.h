@@ -49,6 +49,7 @@ struct NodeSeen {
   v1::SpaceUse space = {};
   std::vector<v1::StreamUse> streams = {};
   std::set<uint64_t> cut_off_from = {};  // by the verdict, it cannot replicate with these nodes
+  bool forgets_receipts = false;
 
   bool IsBehind(uint64_t partition) const {
     const auto lag = lags.find(partition);

@@ -7,8 +7,9 @@
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
+#include "common/probes/mutants.h"
 #include "coordinator/metadata/former_addresses.h"
+#include "coordinator/metadata/replay_gates.h"
 #include "coordinator/recovery/recovery.h"
 
 namespace ringleader::coordinator {
@@ -74,7 +75,12 @@ void LostMetadata::Check(const v1::RegisterRequest& request, const Checked& done
     const bool is_empty = metadata.partitions().empty() && !is_behind_;
     return is_empty ? done(Refuse(request)) : done(std::nullopt);
   }
-  if (is_behind_) return done(Refuse(request));
+  if (is_behind_) {
+    v1::RegisterResponse refusal = Refuse(request);
+    refusal.set_may_be_old_copy(metadata.Includes(request.copy().stamp()) &&
+                                !MUTANT("old-copy-keeps-serving"));
+    return done(refusal);
+  }
   if (metadata.Includes(request.copy().stamp())) return done(std::nullopt);
   // A deposed leader is behind its nodes too, but does not pass the barrier.
   store_.ReadBarrier([this, request, done](const absl::Status& status) {
@@ -221,7 +227,7 @@ absl::StatusOr<std::shared_ptr<const std::string>> LostMetadata::ContentsToResto
   const Metadata& own = store_.metadata();
   const bool is_raised = offer_.formation != own.plan().formation() &&
                          contents.image().cluster_version() < own.cluster_version() &&
-                         !HasFeature(own.cluster_version(), feature::kKeptVersion);
+                         !HasFeature(own.cluster_version(), replay::kKeptVersion);
   if (is_raised) {
     return absl::FailedPreconditionError(
         "upgrade all coordinators first, and start them with empty directories");

@@ -2,7 +2,8 @@
 // newest copy (docs/operations/recovery.md). There are two cases, and both suspend the store:
 //
 //   old directory    A node of this cluster has a copy that the metadata does not include. The
-//                    suspension lasts as long as the leadership.
+//                    suspension lasts as long as the leadership. The nodes without such a copy may
+//                    be as old, so they are told to stop voting and leading.
 //   empty directory  This cluster has no partitions, and nodes of another one try to register. The
 //                    suspension ends when they stop, or when this cluster gets partitions.
 //

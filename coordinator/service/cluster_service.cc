@@ -9,7 +9,6 @@
 #include "client/admin.h"
 #include "common/net/coordinator_calls.h"
 #include "common/net/unary_server.h"
-#include "common/process/features.h"
 #include "coordinator/control/leader_route.h"
 #include "coordinator/control/opening.h"
 #include "coordinator/control/relocation.h"
@@ -293,8 +292,6 @@ std::optional<v1::TableResponse> RepeatedResponse(const v1::TableCall& call, abs
 
 void ClusterService::ProposeTable(v1::Command command, TableDone done) {
   command.set_time_ms(clock_.WallMicros() / 1000);
-  if (!HasFeature(director_.store().metadata().cluster_version(), feature::kCallReceipts))
-    command.clear_table_call();
   auto respond = [this, done, call = command.table_call(),
                   name = command.has_create_table()
                              ? command.create_table().name()
@@ -304,8 +301,11 @@ void ClusterService::ProposeTable(v1::Command command, TableDone done) {
         RepeatedResponse(call, name, metadata).value_or(v1::TableResponse());
     *response.mutable_outcome() = OutcomeOf(outcome);
     const auto found = metadata.tables().find(outcome.id);
-    if (found != metadata.tables().end() && !response.has_table())
-      *response.mutable_table() = found->second.table();
+    if (found != metadata.tables().end()) {
+      if (!response.has_table()) *response.mutable_table() = found->second.table();
+      const std::vector<v1::Statistics> statistics = director_.StatisticsOf(response.table());
+      response.mutable_statistics()->Add(statistics.begin(), statistics.end());
+    }
     response.set_encryption(director_.encryption());
     response.set_version(metadata.version());
     done(response);
@@ -381,8 +381,7 @@ void ClusterService::DescribeTable(const v1::TableRequest& request, TableDone do
         if (const v1::TableRecord* record = metadata.FindTable(name)) {
           *response.mutable_table() = record->table();
           response.set_encryption(director_.encryption());
-          const std::vector<v1::Statistics> statistics =
-              director_.statistics().Describe(record->table(), metadata.partitions().size());
+          const std::vector<v1::Statistics> statistics = director_.StatisticsOf(record->table());
           response.mutable_statistics()->Add(statistics.begin(), statistics.end());
         } else if (name == model::kEncryptionQuery && !director_.observations().empty()) {
           response.set_encryption(director_.encryption());
@@ -614,8 +613,6 @@ void ClusterService::Status(const v1::StatusRequest& request,
     if (job_warnings_) {
       for (std::string& warning : job_warnings_()) status.add_warnings(std::move(warning));
     }
-    if (std::string moved = UnconfirmedMove(director_.store().metadata()); !moved.empty())
-      status.add_warnings(std::move(moved));
     done(status);
   };
   WhenCurrent(describe, [done](const v1::Outcome& outcome) {

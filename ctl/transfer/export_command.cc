@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/protocol/table_description.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "ctl/frame/interruption.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/progress_bar.h"
@@ -77,23 +76,17 @@ class TableExport {
 
   // A cluster that cannot take a snapshot may still serve reads, as when its disks are full.
   absl::Status ReadOneMoment() {
-    uint32_t version = 0;
-    connection_.RunAndWait(
-        [&version](client::RequestSender& router) { version = router.map().cluster_version(); });
-    absl::Status refusal = RequireFeature(version, feature::kSnapshots, "snapshots");
-    if (refusal.ok()) {
-      SnapshotReader reader(
-          [this](absl::string_view method, const SnapshotReader::Request& request) {
-            return connection_.Administer<coordinator::v1::BackupResponse>(method, request);
-          },
-          arguments_.table);
-      const absl::StatusOr<coordinator::v1::Snapshot> begun = reader.Begin();
-      if (begun.ok()) return ReadSnapshot(reader, begun->parts(0));
-      refusal = begun.status();
-      if (KindOf(refusal) == ErrorKind::kNotFound)
-        return MakeError(ErrorKind::kTableNotFound, refusal.message());
-      if (KindOf(refusal) != ErrorKind::kUnavailable) return refusal;
-    }
+    SnapshotReader reader(
+        [this](absl::string_view method, const SnapshotReader::Request& request) {
+          return connection_.Administer<coordinator::v1::BackupResponse>(method, request);
+        },
+        arguments_.table);
+    const absl::StatusOr<coordinator::v1::Snapshot> begun = reader.Begin();
+    if (begun.ok()) return ReadSnapshot(reader, begun->parts(0));
+    const absl::Status& refusal = begun.status();
+    if (KindOf(refusal) == ErrorKind::kNotFound)
+      return MakeError(ErrorKind::kTableNotFound, refusal.message());
+    if (KindOf(refusal) != ErrorKind::kUnavailable) return refusal;
     std::cerr << "no snapshot is possible, so the table is scanned twice: " << refusal.message()
               << "\n";
     return Scan();

@@ -131,8 +131,6 @@ bool ReadsGlobalIndex(const data::v1::Request& request, const client::ClusterMap
 
 int64_t Backend::NowMs() const { return clock_.WallMicros() / 1000; }
 
-uint32_t Backend::ClusterVersion() const { return path_.cluster_version(); }
-
 std::shared_ptr<Backend> Backend::For(std::shared_ptr<const CallAccess> access,
                                       bool is_caching) const {
   auto backend = std::make_shared<Backend>(*this);

@@ -81,8 +81,6 @@ class Backend {
   gateway::DataPath& path() const { return path_; }
   const LocalOptions& local() const { return state_.local(); }
   uint64_t NewRequestId() { return state_.NewRequestId(); }
-  // Returns 0 while this process has no map.
-  uint32_t ClusterVersion() const;
 
   // Returns the time of day. Operations use no other clock, so that the simulator can run them.
   int64_t NowMs() const;

@@ -15,7 +15,6 @@
 #include "common/base/crc32c.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
-#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/request/arn.h"
 #include "dynamodb/request/parser.h"
@@ -443,8 +442,7 @@ void Gateway::Start(const HttpRequest& request, std::string body, Reply reply) {
   Backend* const backend = reply.backend;
   const std::string prefix = TablePrefix(request);
   SdkCall sdk;
-  if (backend != nullptr && !route.Has(kRepeatable) &&
-      HasFeature(backend->ClusterVersion(), feature::kCallReceipts)) {
+  if (backend != nullptr && !route.Has(kRepeatable)) {
     sdk =
         SdkCall(request, body, reply.caller == nullptr ? "" : reply.caller->principal_id(), prefix);
   }

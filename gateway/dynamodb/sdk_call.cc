@@ -1,9 +1,11 @@
 #include "gateway/dynamodb/sdk_call.h"
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -29,6 +31,15 @@ uint32_t AttemptOfRequest(const HttpRequest& request) {
   return absl::SimpleAtoi(retries.substr(0, retries.find('/')), &number) ? number + 1 : 0;
 }
 
+// The SDK for C++ and version 1 of that for Java draw their ids from a generator that a fork or an
+// image of the memory duplicates. An id that is too short for a UUID may be a counter.
+bool MayCollide(const HttpRequest& request, absl::string_view invocation) {
+  constexpr size_t kSoundIdBytesMin = 32;
+  const absl::string_view agent = request.Header("user-agent");
+  return invocation.size() < kSoundIdBytesMin || absl::StrContains(agent, "aws-sdk-cpp/") ||
+         absl::StrContains(agent, "aws-sdk-java/1.") || MUTANT("resent-first-attempt-is-new");
+}
+
 }  // namespace
 
 // All gateways must compute the same id, so the formula may not change. The body is part of it,
@@ -39,7 +50,11 @@ SdkCall::SdkCall(const HttpRequest& request, absl::string_view body, absl::strin
   absl::string_view invocation = request.Header("amz-sdk-invocation-id");
   if (invocation.empty()) invocation = request.Header("aws-sdk-invocation-id");
   if (invocation.empty()) return;
-  attempt_ = AttemptOfRequest(request);
+  const uint32_t counted = std::min(AttemptOfRequest(request), client::kUncountedAttempt - 2);
+  is_retry_ = counted > 1;
+  attempt_ = counted;
+  if (!MayCollide(request, invocation))
+    attempt_ = counted == 0 ? client::kUncountedAttempt : client::kCollidingFirstAttempt + counted;
   const std::string head = absl::StrCat(principal, "\n", table_prefix, "\n",
                                         request.Header("x-amz-target"), "\n", invocation);
   id_high_ = model::Xxh64(body, model::Xxh64(head, 1));
@@ -54,13 +69,24 @@ void SdkCall::Name(data::v1::Request& write) const {
   call.set_attempt(attempt_);
 }
 
+// Only a token recognizes a commit. It would drop the second of two calls whose ids have collided.
+void SdkCall::NameTransaction(data::v1::Request& write) const {
+  Name(write);
+  if (attempt_ > client::kCollidingFirstAttempt && write.transact_write().request_token().empty() &&
+      !MUTANT("transaction-needs-its-token")) {
+    write.mutable_transact_write()->set_request_token(
+        absl::StrCat("sdk", absl::Hex(id_high_), ":", absl::Hex(id_low_)));
+  }
+}
+
 // A node's full queue refuses without a receipt, so the gateway holds the write of a retry instead.
 void SdkCall::NameInBatch(data::v1::Request& write, size_t position) const {
   if (attempt_ == 0) return;
   Name(write);
   if (!MUTANT("batch-shares-its-id")) write.mutable_call()->set_id_low(id_low_ + position);
+  if (!is_retry_) return;
   write.mutable_call()->set_refusal_is_final(true);
-  if (attempt_ > 1) write.set_is_patient(true);
+  write.set_is_patient(true);
 }
 
 bool SdkCall::LeavesOpen(const absl::Status& error) const {
@@ -70,7 +96,7 @@ bool SdkCall::LeavesOpen(const absl::Status& error) const {
     case ErrorType::kThrottling:
     case ErrorType::kProvisionedThroughputExceeded:
     case ErrorType::kServiceUnavailable:
-      return attempt_ > 1 && !error.GetPayload(kFinalRefusalPayload).has_value();
+      return is_retry_ && !error.GetPayload(kFinalRefusalPayload).has_value();
     default:
       return false;
   }

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "client/protocol/call_attempts.h"
 #include "common/http/http_message.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/data/v1/data.pb.h"
@@ -24,6 +25,8 @@ class SdkCall {
 
   // Names the call in its only write.
   void Name(data::v1::Request& write) const;
+  // Names the call in its transaction, and gives that a request token if it has none.
+  void NameTransaction(data::v1::Request& write) const;
   // Names the call in the write at `position` of its batch.
   void NameInBatch(data::v1::Request& write, size_t position) const;
   // Names the call in a CreateTableRequest or a TableRequest.
@@ -31,17 +34,18 @@ class SdkCall {
   void NameTable(Request& request) const {
     if (attempt_ == 0) return;
     request.mutable_call()->set_id(id_low_ | 1);
-    request.mutable_call()->set_is_retry(attempt_ > 1);
+    request.mutable_call()->set_is_retry(attempt_ > client::kCollidingFirstAttempt);
   }
 
-  // Returns true if a write of a batch may have been applied, or may be later, despite its error.
-  // The whole call must then fail, so that the SDK repeats it and learns the outcome.
+  // Returns true if a write may have been applied, or may be later, despite its error. The whole
+  // call must then fail with that error, so that the SDK repeats it and learns the outcome.
   bool LeavesOpen(const absl::Status& error) const;
 
  private:
   uint64_t id_high_ = 0;
   uint64_t id_low_ = 0;
-  uint32_t attempt_ = 0;  // 0: there is no call
+  uint32_t attempt_ = 0;   // as in Call.attempt; 0: there is no call
+  bool is_retry_ = false;  // by the SDK's own count
 };
 
 // Marks a refusal whose receipt bars the earlier attempts of its call.

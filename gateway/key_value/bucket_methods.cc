@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/key_keeper.h"
 #include "gateway/key_value/methods.h"
 
@@ -128,23 +127,6 @@ void Serve(const CallPointer& call, kv::v1::BatchGetRequest request) {
     call->shard().BeginBatch(get.keys_size(), [call, bucket, wanted = std::move(keys)] {
       bucket.BatchGetAsync(wanted).OnReady(std::bind_front(&ReplyWithValues, call));
     });
-  });
-}
-
-void Serve(const CallPointer& call, kv::v1::ListRequest request) {
-  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& list) {
-    key_value::ReadPrefixPage(bucket, list.prefix(), list.keys_only(), list.page_token(),
-                              [call](absl::StatusOr<key_value::PrefixPage> page) {
-                                if (!page.ok()) return call->Finish(page.status());
-                                kv::v1::ListResponse response;
-                                for (auto& [key, value] : page->entries) {
-                                  kv::v1::Entry& entry = *response.add_entries();
-                                  entry.set_key(std::move(key));
-                                  entry.set_value(std::move(value));
-                                }
-                                response.set_next_page_token(page->last_key);
-                                call->Reply(response);
-                              });
   });
 }
 

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "access/request_authorization.h"
 #include "client/errors.h"
+#include "client/protocol/call_attempts.h"
 #include "common/probes/mutants.h"
 #include "model/large_items.h"
 #include "model/token.h"
@@ -37,7 +38,7 @@ void CallerClient::CheckMayWait() const { CHECK(false) << WouldBlock().message()
 void CallerClient::NameCall(absl::string_view identity, uint32_t attempt, bool is_batch) {
   if (MUTANT("key-value-call-is-unnamed")) return;
   call_ = NamedCall{model::Xxh64(identity, 1), model::Xxh64(identity, 2),
-                    std::min(attempt, UINT32_MAX / kWritesPerAttempt - 1), is_batch};
+                    std::min(attempt, client::kUncountedAttempt / kWritesPerAttempt - 1), is_batch};
 }
 
 // A transaction's token recognizes its commit, and the receipt its cancellation.
@@ -47,8 +48,11 @@ void CallerClient::NameWrite(data::v1::Request& write) {
   data::v1::Call& call = *write.mutable_call();
   call.set_id_high(call_->id_high);
   call.set_id_low(call_->id_low + (call_->is_batch ? position : 0));
-  const bool is_first = call_->attempt == 1 && step == 0;
-  call.set_attempt(is_first ? 1 : std::max(call_->attempt, 1U) * kWritesPerAttempt + step);
+  const uint32_t first =
+      call_->attempt == 0 ? client::kUncountedAttempt : call_->attempt * kWritesPerAttempt;
+  call.set_attempt(first + step);
+  if (call_->attempt == 1 && step == 0 && MUTANT("key-value-first-attempt-is-new"))
+    call.set_attempt(client::kCollidingFirstAttempt);
   if (write.has_transact_write()) {
     write.mutable_transact_write()->set_request_token(
         absl::StrCat("kv:", absl::Hex(call_->id_high), ":", absl::Hex(call_->id_low)));

@@ -25,6 +25,7 @@ class Authorizer;
 namespace ringleader::serving {
 class TableMetrics;
 }  // namespace ringleader::serving
+#include "gateway/key_value/listed_states.h"
 
 namespace ringleader::gateway {
 
@@ -41,6 +42,7 @@ struct KeyValueParts {
   serving::TableMetrics& tables;
   access::Authorizer* authorizer = nullptr;  // null in an open cluster
   std::string name;                          // of the watches' caches
+  std::shared_ptr<ListedStates> listed = std::make_shared<ListedStates>();
 };
 
 class KeyValueService : public Service {

@@ -35,6 +35,7 @@ class KeyValueShard {
   void EndBatch(size_t keys);
 
   LockWaiters& lock_waiters() { return lock_waiters_; }
+  const std::shared_ptr<ListedStates>& listed() const { return parts_.listed; }
   DataPath& path() const { return path_; }
   key_value::Runtime& runtime() const { return *runtime_; }
 

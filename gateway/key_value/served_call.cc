@@ -2,7 +2,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/key_value/handles.h"
-#include "common/process/features.h"
 #include "gateway/workers/buffer_limits.h"
 #include "model/large_items.h"
 
@@ -79,11 +78,9 @@ absl::Status ServedCall::Admit() const {
                                             ? "The server has too many watches and waiters."
                                             : "Too many calls wait for their answers.");
   }
-  const uint32_t version = shard_.path().cluster_version();
-  if (version == 0) return absl::UnavailableError("The server does not know the cluster yet.");
-  const absl::Status usable =
-      RequireFeature(version, feature::kKeyValue, "the calls of the key-value service");
-  return usable.ok() ? client_->Authenticate() : absl::UnimplementedError(usable.message());
+  if (shard_.path().cluster_version() == 0)
+    return absl::UnavailableError("The server does not know the cluster yet.");
+  return client_->Authenticate();
 }
 
 void ServedCall::OpenTable(absl::string_view name, const key_value::TableShape& shape,

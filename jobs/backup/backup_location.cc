@@ -1,15 +1,22 @@
 #include "jobs/backup/backup_location.h"
 
+#include <algorithm>
+#include <cstdlib>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
+#include "common/process/recovery_margin.h"
 
 namespace ringleader::backup {
 namespace {
 
 constexpr absl::string_view kFullPayload = "ringleader/location-full";
 constexpr absl::string_view kMarkerText = "A Ringleader cluster keeps its backups here.\n";
+constexpr uint64_t kWriterTokenBytesMax = 256;
+// A writer counts as running until it has missed this many renewals.
+constexpr int kMissedRenewalsMax = 3;
 
 const absl::Status& StatusIn(const absl::Status& status) { return status; }
 template <typename Value>
@@ -44,12 +51,15 @@ std::string LocationWatch::Trouble() const {
 }
 
 BackupLocation::BackupLocation(ObjectStore* store, LocationWatch& watch, JobStore& job_store,
-                               Waits& waits, uint64_t formation)
+                               Waits& waits, const Clock& clock, const Writer& writer)
     : store_(store),
       watch_(watch),
       job_store_(job_store),
       waits_(waits),
-      marker_(absl::StrCat("clusters/", formation)) {}
+      clock_(clock),
+      writer_(writer),
+      marker_(absl::StrCat("clusters/", writer.formation)),
+      token_file_(absl::StrCat("clusters/", writer.formation, ".writer")) {}
 
 template <typename Result>
 Result BackupLocation::Call(absl::FunctionRef<Result(ObjectStore&)> call) {
@@ -84,28 +94,98 @@ absl::StatusOr<bool> BackupLocation::Exists(const std::string& name) {
 
 // An operator who changes the option means it, unless a running backup would be left behind.
 absl::StatusOr<bool> BackupLocation::HasMarker() {
-  const std::optional<std::string> known = job_store_.location();
+  const std::optional<v1::KnownLocation> known = job_store_.location();
   if (!known.has_value() || MUTANT("location-unchecked")) return false;
   ASSIGN_OR_RETURN(const bool exists, Exists(marker_));
   if (exists) return true;
   const auto records = [](const v1::Job& job) { return !job.captures().empty(); };
-  if (*known != watch_.name() && job_store_.FindIf(records) == nullptr) return false;
+  if (known->name() != watch_.name() && job_store_.FindIf(records) == nullptr) return false;
   return absl::UnavailableError(
       absl::StrCat("the backup location ", watch_.name(), " lacks the file ", marker_,
-                   ", which this cluster wrote to ", *known,
+                   ", which this cluster wrote to ", known->name(),
                    ". Check that it is mounted. If it was replaced on purpose, run `ringctl backup "
                    "accept-location`"));
 }
 
+absl::StatusOr<WriterToken> BackupLocation::ReadToken() {
+  const auto text = Call<absl::StatusOr<std::string>>(
+      [&](ObjectStore& store) { return store.Get(token_file_, kWriterTokenBytesMax); });
+  if (absl::IsNotFound(text.status()) || absl::IsOutOfRange(text.status())) return WriterToken();
+  RETURN_IF_ERROR(text.status());
+  return DecodeWriterToken(*text);
+}
+
+// The token has a file of its own, because a renewal must not put the marker into an empty mount
+// point.
+absl::Status BackupLocation::WriteTokenAfter(const WriterToken& found,
+                                             const std::string& location) {
+  v1::KnownLocation known = job_store_.location().value_or(v1::KnownLocation());
+  const WriterToken token{std::max(found.sequence, known.writer_sequence()) + 1, writer_.id,
+                          writer_.term, clock_.WallMicros()};
+  known.set_name(location);
+  known.set_writer_sequence(token.sequence);
+  known.set_writer(token.writer);
+  absl::Status written = job_store_.Commit({.location = known}).status();
+  if (!written.ok() && !absl::IsAborted(written)) return written;
+  if (written.ok()) {
+    written = Call<absl::Status>(
+        [&](ObjectStore& store) { return store.Put(token_file_, EncodeWriterToken(token)); });
+  }
+  return written.ok() ? written : absl::UnavailableError(written.message());
+}
+
+bool BackupLocation::IsRenewed(const WriterToken& token) const {
+  return std::chrono::microseconds(std::abs(clock_.WallMicros() - token.time_us)) <
+         kMissedRenewalsMax * writer_.period;
+}
+
+// A recovery of the metadata may have lost this cluster's own last tokens. It skips many terms.
+std::string BackupLocation::ObstacleOf(const WriterToken& token) const {
+  const bool is_recovered = writer_.term > token.term + coordinator::kRecoveryMargin / 2;
+  if (!token.IsUnknownTo(job_store_.location().value_or(v1::KnownLocation())) ||
+      (is_recovered && !IsRenewed(token)) || MUTANT("location-has-two-writers")) {
+    return "";
+  }
+  return absl::StrCat(
+      "No backup, trigger or replication runs, because another copy of this cluster has written to "
+      "the backup location ",
+      watch_.name(),
+      ". If that copy will never run again, run `ringctl backup accept-location`. Otherwise give "
+      "one of the two another --backup-location.");
+}
+
+absl::Status BackupLocation::CheckWriter() {
+  ASSIGN_OR_RETURN(const WriterToken token, ReadToken());
+  const std::string obstacle = ObstacleOf(token);
+  return obstacle.empty() ? absl::OkStatus() : absl::UnavailableError(obstacle);
+}
+
+absl::StatusOr<std::string> BackupLocation::RenewToken() {
+  ASSIGN_OR_RETURN(const WriterToken token, ReadToken());
+  if (std::string obstacle = ObstacleOf(token); !obstacle.empty()) return obstacle;
+  ASSIGN_OR_RETURN(const bool has_marker, HasMarker());
+  const std::optional<v1::KnownLocation> known = job_store_.location();
+  if (has_marker && known.has_value() && !MUTANT("writer-token-stays"))
+    RETURN_IF_ERROR(WriteTokenAfter(token, known->name()));
+  return std::string();
+}
+
 absl::Status BackupLocation::Accept() {
+  ASSIGN_OR_RETURN(const WriterToken token, ReadToken());
+  if (!ObstacleOf(token).empty() && IsRenewed(token)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("Another copy of this cluster is writing to the backup location ",
+                     watch_.name(), ". Stop it, and try again after ",
+                     kMissedRenewalsMax * writer_.period / std::chrono::seconds(1), " seconds"));
+  }
   const absl::Status put =
       Call<absl::Status>([&](ObjectStore& store) { return store.Put(marker_, kMarkerText); });
   if (!put.ok()) return absl::UnavailableError(put.message());
-  const absl::Status known = job_store_.Commit({.location = watch_.name()}).status();
-  return absl::IsAborted(known) ? absl::UnavailableError(known.message()) : known;
+  return WriteTokenAfter(token, watch_.name());
 }
 
 absl::Status BackupLocation::CheckWritable() {
+  RETURN_IF_ERROR(CheckWriter());
   ASSIGN_OR_RETURN(const bool has_marker, HasMarker());
   return has_marker ? absl::OkStatus() : Accept();
 }
@@ -146,6 +226,7 @@ absl::StatusOr<std::vector<std::string>> BackupLocation::List(const std::string&
 }
 
 absl::Status BackupLocation::Delete(const std::string& name) {
+  RETURN_IF_ERROR(CheckWriter());
   return Call<absl::Status>([&](ObjectStore& store) { return store.Delete(name); });
 }
 

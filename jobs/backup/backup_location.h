@@ -1,6 +1,7 @@
 // BackupLocation is the object store of the backups, checked against a marker that this cluster has
 // put there. An empty mount point or another bucket lacks the marker. It then counts as
-// unavailable, so that no file is written to it and no backup is taken for lost.
+// unavailable, so that no file is written to it and no backup is taken for lost. It also
+// refuses every change while its token names a copy of this cluster as its writer.
 //
 // NOT_FOUND and OUT_OF_RANGE pass through. Every other error is UNAVAILABLE and names the location.
 // Thread-safe. Methods block.
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "common/object_store/object_store.h"
+#include "jobs/backup/writer_token.h"
 #include "jobs/steps/job_store.h"
 
 namespace ringleader::backup {
@@ -40,9 +42,17 @@ bool IsLocationFull(const absl::Status& status);
 
 class BackupLocation : public ObjectStore {
  public:
+  // The writer of one term.
+  struct Writer {
+    uint64_t formation = 0;
+    uint64_t term = 0;
+    uint64_t id = 0;     // random
+    Duration period{0};  // of its renewals
+  };
+
   // `store` is null if no location is configured.
   BackupLocation(ObjectStore* store, LocationWatch& watch, JobStore& job_store, Waits& waits,
-                 uint64_t formation);
+                 const Clock& clock, const Writer& writer);
 
   absl::Status Put(const std::string& name, absl::string_view content) override;
   absl::StatusOr<std::string> Get(const std::string& name, uint64_t bytes_max) override;
@@ -53,8 +63,12 @@ class BackupLocation : public ObjectStore {
   absl::Status Check() { return HasMarker().status(); }
   // Succeeds if the store can be written too.
   absl::Status CheckWritable();
-  // Makes the store this cluster's location, whatever it holds.
+  // Makes the store this cluster's location, whatever it holds. Returns FAILED_PRECONDITION while a
+  // copy of this cluster keeps renewing its token.
   absl::Status Accept();
+  // Writes a new token, if this cluster uses the location. Returns why no job may run if another
+  // writer has it, and otherwise an empty string.
+  absl::StatusOr<std::string> RenewToken();
 
  private:
   template <typename Result>
@@ -62,12 +76,21 @@ class BackupLocation : public ObjectStore {
   absl::StatusOr<bool> Exists(const std::string& name);
   // Returns false if the store may become the location without an operator's command.
   absl::StatusOr<bool> HasMarker();
+  absl::StatusOr<WriterToken> ReadToken();
+  absl::Status WriteTokenAfter(const WriterToken& found, const std::string& location);
+  bool IsRenewed(const WriterToken& token) const;
+  // Returns an empty string if this cluster may write to a location with this token.
+  std::string ObstacleOf(const WriterToken& token) const;
+  absl::Status CheckWriter();
 
   ObjectStore* const store_;
   LocationWatch& watch_;
   JobStore& job_store_;
   Waits& waits_;
+  const Clock& clock_;
+  const Writer writer_;
   const std::string marker_;
+  const std::string token_file_;
 };
 
 }  // namespace ringleader::backup

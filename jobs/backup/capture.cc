@@ -371,6 +371,11 @@ absl::Status Capture::EndPass() {
   const bool is_over = std::ranges::all_of(
       pass.ends, [](const data::v1::Response& end) { return end.changes().closed(); });
   int64_t latest_us = pass.moment_us;
+  // From its creation on, the name means the table's successor.
+  if (!view.tables.empty() && view.tables[0].id() != backup().table().id() && is_over) {
+    latest_us = std::max({std::min(latest_us, view.tables[0].created_ms() * 1000 - 1),
+                          backup().time_us(), backup().latest_us()});
+  }
   for (const v1::Manifest::File& file : manifest_.files())
     latest_us = is_over ? std::max(latest_us, file.last_us()) : latest_us;
   Shards open;

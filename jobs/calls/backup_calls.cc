@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -6,6 +7,7 @@
 #include "jobs/backup/backup_catalog.h"
 #include "jobs/backup/backup_job.h"
 #include "jobs/backup/restorable_times.h"
+#include "jobs/backup/restore_points.h"
 #include "jobs/backup/upkeep_job.h"
 #include "jobs/calls/calls.h"
 #include "model/backup_arn.h"
@@ -57,6 +59,23 @@ CallResult DescribeOne(const BackupCall& call) {
                                                          : Backup::STATE_FAILED);
   backup.set_failure(job.error());
   return response;
+}
+
+// A history would notice the deletion of its table only at its next pass, and seem to go on.
+absl::Status EndOrphanedHistories(const JobContext& context) {
+  ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View({.all_tables = true}));
+  std::set<uint64_t> tables;
+  for (const coordinator::v1::Table& table : view.tables) tables.insert(table.id());
+  for (const JobPtr& each : context.job_store.Jobs()) {
+    const JobInfo& info = each->job.info();
+    if (info.kind() != JobInfo::KIND_HISTORY || info.state() != JobInfo::STATE_RUNNING ||
+        tables.contains(each->job.table_id())) {
+      continue;
+    }
+    ASSIGN_OR_RETURN(const bool is_current, CatchUp(context, info.id()));
+    if (!is_current) break;  // the others would be as slow
+  }
+  return absl::OkStatus();
 }
 
 // The answer waits until the backup's moment is fixed, so that it holds no later write.
@@ -143,6 +162,7 @@ CallResult BackUpCluster(const BackupCall& call) { return StartBackup(call, "");
 CallResult DescribeBackup(const BackupCall& call) { return DescribeOne(call); }
 
 CallResult ListBackups(const BackupCall& call) {
+  RETURN_IF_ERROR(EndOrphanedHistories(call.context));
   ASSIGN_OR_RETURN(std::vector<Backup> backups, call.context.backups.List());
   BackupResponse response;
   for (Backup& backup : backups) {

@@ -3,7 +3,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "jobs/backup/snapshot_job.h"
 #include "jobs/backup/snapshot_scan.h"
 #include "jobs/calls/calls.h"
@@ -41,8 +40,7 @@ absl::Status CheckSnapshotSubject(const BackupCall& call) {
           absl::StrCat("table ", name, " is being created, restored or deleted"));
     }
   }
-  ASSIGN_OR_RETURN(const ClusterView view, call.context.catalog.View());
-  return RequireFeature(view.cluster_version, feature::kSnapshots, "consistent exports");
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> StartSnapshotJob(const BackupCall& call) {

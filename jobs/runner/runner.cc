@@ -3,11 +3,29 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/status.h"
 #include "model/item_codec.h"
 
 namespace ringleader::jobs {
 
+void Clearance::Set(std::string obstacle) {
+  obstacle_ = std::move(obstacle);
+  decided_.Notify();
+}
+
+async::Task<absl::Status> Clearance::Await() {
+  constexpr Duration kFirstVerdictWaitMax = std::chrono::seconds(2);
+  if (!obstacle_.has_value()) co_await decided_.Wait(kFirstVerdictWaitMax);
+  if (!obstacle_.has_value()) obstacle_.emplace();
+  co_return obstacle_->empty() ? absl::OkStatus() : absl::UnavailableError(*obstacle_);
+}
+
 async::Task<absl::StatusOr<ClusterView>> Term::Read(ViewQuery query) const {
+  CO_RETURN_IF_ERROR(co_await clearance.Await());
+  co_return co_await ReadWithoutClearance(query);
+}
+
+async::Task<absl::StatusOr<ClusterView>> Term::ReadWithoutClearance(ViewQuery query) const {
   const Duration asked = runtime.Now();
   async::Future<absl::StatusOr<ClusterView>> read(runtime.loop());
   metadata.Read(fence, query, read.Callback());
@@ -62,7 +80,7 @@ void Runner::BeginTerm(Fence fence) {
   leading_ = std::make_unique<Leading>(runtime_, worker_, fence.term);
   for (const Kind& row : kinds_) {
     leading_->supervisors[row.kind] =
-        row.supervise({runtime_, leading_->dispatcher, metadata_, fence,
+        row.supervise({runtime_, leading_->dispatcher, leading_->clearance, metadata_, fence,
                        std::bind_front(&Runner::Publish, this, row.kind)});
   }
 }
@@ -99,6 +117,14 @@ std::vector<std::string> Runner::Warnings() const {
     warnings.insert(warnings.end(), own.begin(), own.end());
   }
   return warnings;
+}
+
+std::string Runner::Alarm() const {
+  MutexLock lock(mutex_);
+  for (const auto& [kind, summary] : summaries_) {
+    if (!summary.alarm.empty()) return summary.alarm;
+  }
+  return "";
 }
 
 void Runner::Collect(MetricSink& sink) const {

@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,19 +25,39 @@ struct Summary {
   std::function<void(MetricSink&)> collect = [](MetricSink&) {};
   // If it is set, it replaces `warnings` at each request.
   std::function<std::vector<std::string>()> find_warnings = nullptr;
+  std::string alarm = {};  // why no job runs; it makes the cluster unhealthy
+};
+
+// Clearance keeps the triggers and the replication of a copy from running. The supervisor of the
+// backups gives the verdict, because the backup location shows whether the cluster is a copy.
+class Clearance {
+ public:
+  explicit Clearance(const async::Loop& loop) : decided_(loop) {}
+
+  // An empty `obstacle` lets the jobs run.
+  void Set(std::string obstacle);
+  // Returns the obstacle as UNAVAILABLE. It waits for the first verdict of a term only briefly, so
+  // that a location which hangs stops nothing else.
+  async::Task<absl::Status> Await();
+
+ private:
+  std::optional<std::string> obstacle_;
+  async::Signal decided_;
 };
 
 // Term is a supervisor's access to the cluster, under one fence.
 struct Term {
   Runtime& runtime;
   Dispatcher& dispatcher;
+  Clearance& clearance;
   MetadataPort& metadata;
   Fence fence;
   std::function<void(Summary)> publish;
 
-  // Returns UNAVAILABLE unless the fence is current. A supervisor with assignments reads the
-  // partitions at least once a second, which renews their leases.
+  // Returns UNAVAILABLE unless the fence is current and the jobs have their clearance. A supervisor
+  // with assignments reads the partitions at least once a second, which renews their leases.
   async::Task<absl::StatusOr<ClusterView>> Read(ViewQuery query) const;
+  async::Task<absl::StatusOr<ClusterView>> ReadWithoutClearance(ViewQuery query) const;
   async::Future<absl::StatusOr<ChangeResult>> Commit(v1::ChangeJobs change) const;
 };
 
@@ -90,12 +111,16 @@ class Runner {
   void Assign(v1::AssignRequest request, Done<absl::StatusOr<v1::AssignResponse>> done);
   // Only the metadata leader has alarms.
   std::vector<std::string> Warnings() const;
+  // Returns why no job runs, or an empty string.
+  std::string Alarm() const;
   void Collect(MetricSink& sink) const;
 
  private:
   struct Leading {
-    Leading(Runtime& runtime, Worker& own, uint64_t term) : dispatcher(runtime, own, term) {}
+    Leading(Runtime& runtime, Worker& own, uint64_t term)
+        : dispatcher(runtime, own, term), clearance(runtime.loop()) {}
     Dispatcher dispatcher;
+    Clearance clearance;
     std::map<v1::JobInfo::Kind, std::unique_ptr<Supervisor>> supervisors;
     async::Scope calls;
   };

@@ -25,9 +25,7 @@ absl::Status JobStore::Take(const coordinator::v1::JobRecord& record, uint64_t r
     is_valid = backups_[std::string(name)].ParseFromString(record.value());
     if (removes) backups_.erase(std::string(name));
   } else if (name == jobs::kLocationKey) {
-    v1::KnownLocation location;
-    is_valid = location.ParseFromString(record.value());
-    location_ = location.name();
+    is_valid = location_.emplace().ParseFromString(record.value());
   }
   revisions_[record.key()] = revision;
   if (removes) revisions_.erase(record.key());
@@ -55,11 +53,8 @@ absl::StatusOr<ChangeResult> JobStore::Commit(JobStoreChange change) {
   for (const auto& [id, known] : change.backups)
     others[absl::StrCat(jobs::kBackupKeyPrefix, id)] =
         known.has_value() ? known->SerializeAsString() : "";
-  if (change.location.has_value()) {
-    v1::KnownLocation location;
-    location.set_name(*change.location);
-    others[jobs::kLocationKey] = location.SerializeAsString();
-  }
+  if (change.location.has_value())
+    others[jobs::kLocationKey] = change.location->SerializeAsString();
   {
     MutexLock lock(mutex_);
     for (auto& [key, value] : others) {
@@ -123,7 +118,7 @@ std::optional<v1::KnownBackup> JobStore::FindBackup(const std::string& id) const
   return found == backups_.end() ? std::nullopt : std::optional(found->second);
 }
 
-std::optional<std::string> JobStore::location() const {
+std::optional<v1::KnownLocation> JobStore::location() const {
   MutexLock lock(mutex_);
   return location_;
 }

@@ -36,7 +36,7 @@ struct JobStoreChange {
   std::vector<StoredJob> jobs = {};  // each with the revision that it replaces
   std::vector<JobPtr> removed_jobs = {};
   std::map<std::string, std::optional<v1::KnownBackup>> backups = {};  // nothing removes one
-  std::optional<std::string> location = {};
+  std::optional<v1::KnownLocation> location = {};
   coordinator::v1::ChangeJobs other = {};  // without records of the kinds above
 };
 
@@ -64,8 +64,8 @@ class JobStore {
 
   std::map<std::string, v1::KnownBackup> Backups() const;
   std::optional<v1::KnownBackup> FindBackup(const std::string& id) const;
-  // Returns the name of the location that has this cluster's marker.
-  std::optional<std::string> location() const;
+  // Returns the location that has this cluster's marker.
+  std::optional<v1::KnownLocation> location() const;
 
  private:
   absl::Status Take(const coordinator::v1::JobRecord& record, uint64_t revision)
@@ -76,7 +76,7 @@ class JobStore {
   mutable Mutex mutex_;
   std::map<std::string, JobPtr> jobs_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, v1::KnownBackup> backups_ ABSL_GUARDED_BY(mutex_);
-  std::optional<std::string> location_ ABSL_GUARDED_BY(mutex_);
+  std::optional<v1::KnownLocation> location_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, uint64_t> revisions_ ABSL_GUARDED_BY(mutex_);  // by key
 };
 

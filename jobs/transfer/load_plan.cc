@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_replace.h"
 #include "access/identity/catalog.h"
+#include "client/bucket_format.h"
 #include "common/base/status.h"
 #include "jobs/transfer/transfers.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
@@ -33,6 +34,14 @@ void PlanTable(const Table& source, const google::protobuf::RepeatedPtrField<std
     *(index.global() ? load.mutable_finish()->add_create_indexes()
                      : create.mutable_schema()->add_indexes()) = index;
   }
+}
+
+bool HasBucketSchema(const coordinator::v1::TableSchema& schema) {
+  const std::string& partition = schema.partition_key().name();
+  const std::string& sort = schema.sort_key().name();
+  if (schema.expiry_attribute() != key_value::kBucketExpiry) return false;
+  return sort.empty() ? partition == key_value::kBucketKey
+                      : partition == key_value::kBucketPartition && sort == key_value::kBucketKey;
 }
 
 // The description marks the table as being filled, and names its job.
@@ -72,6 +81,9 @@ absl::Status PlanRestore(const coordinator::v1::BackupRequest& request, const Ta
   load.set_source_table_id(source.id());
   load.set_time_us(time_us);
   PlanTable(source, request.omit_indexes(), job);
+  // Lifetimes and kept keys are part of a bucket's contents, and only expiry ends them.
+  if (HasBucketSchema(source.schema()))
+    load.mutable_finish()->set_expiry_attribute(key_value::kBucketExpiry);
   ASSIGN_OR_RETURN(
       dynamodb::v1::TableSettings settings,
       SettingsOfPlanned(request.has_settings() ? request.settings() : source.settings(), load));

@@ -25,16 +25,21 @@ void CheckedTime::NoteReport(uint64_t sequence) {
 
 void CheckedTime::Take(int64_t wall_us, uint64_t after_report) {
   MutexLock lock(mutex_);
-  taken_ = clock_.Now();
+  contact_ = taken_ = clock_.Now();
   const auto report = reports_.find(after_report);
   read_after_ = report == reports_.end() ? std::nullopt : std::optional(report->second);
   if (MUTANT("late-time-is-fresh")) read_after_ = taken_;
   wall_us_ = wall_us;
 }
 
-bool CheckedTime::WasTakenWithin(Duration age_max) const {
+void CheckedTime::NoteContact() {
   MutexLock lock(mutex_);
-  return taken_.has_value() && HolderElapsed(*taken_, clock_.Now()) <= age_max;
+  contact_ = clock_.Now();
+}
+
+bool CheckedTime::HadContactWithin(Duration age_max) const {
+  MutexLock lock(mutex_);
+  return contact_.has_value() && HolderElapsed(*contact_, clock_.Now()) <= age_max;
 }
 
 std::optional<int64_t> CheckedTime::EarliestSeconds() const {

@@ -28,7 +28,9 @@ class CheckedTime {
   // Returns nothing if the metadata leader has not sent its time recently.
   std::optional<int64_t> EarliestMicros() const;
   std::optional<int64_t> EarliestSeconds() const;
-  bool WasTakenWithin(Duration age_max) const;
+  // Notes the answer of a coordinator that has no time to send, because it does not lead.
+  void NoteContact();
+  bool HadContactWithin(Duration age_max) const;
   // Returns the node's own time, unless that is certainly ahead of the leader's. A late message
   // never makes it early, so it can date changes and start deadlines.
   int64_t LatestMicros() const;
@@ -43,6 +45,7 @@ class CheckedTime {
   mutable Mutex mutex_;
   std::map<uint64_t, Instant> reports_ ABSL_GUARDED_BY(mutex_);  // the newest ones
   std::optional<Instant> taken_ ABSL_GUARDED_BY(mutex_);
+  std::optional<Instant> contact_ ABSL_GUARDED_BY(mutex_);
   std::optional<Instant> read_after_ ABSL_GUARDED_BY(mutex_);
   int64_t wall_us_ ABSL_GUARDED_BY(mutex_) = 0;
   std::optional<std::map<uint64_t, int64_t>> expiry_limits_us_ ABSL_GUARDED_BY(mutex_);

@@ -21,6 +21,8 @@ struct ReceiptTotals {
   StripedCounter repeats;
   StripedCounter forgotten_receipts;  // these two before their time
   StripedCounter forgotten_item_bytes;
+  // Health warns until this reading of the boot-time clock, because receipts were forgotten early.
+  std::atomic<int64_t> warns_until_ns = INT64_MIN;
 };
 
 }  // namespace ringleader

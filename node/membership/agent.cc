@@ -124,6 +124,8 @@ void Agent::TakeRegistration(const std::string& message) {
     }
     if (response.removed()) host_.removed();
     if (response.lost()) host_.lost();
+    if (response.may_be_old_copy()) host_.doubted();
+    if (outcome.error() == coordinator::v1::ERROR_NOT_LEADER) host_.answered();
     if (outcome.error() == coordinator::v1::ERROR_VERSION || response.is_final()) {
       stopped_ = true;
       const bool is_old = outcome.error() == coordinator::v1::ERROR_VERSION &&

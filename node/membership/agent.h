@@ -59,6 +59,10 @@ struct AgentHost {
   std::function<void(const coordinator::v1::MapUpdate&)> map;
   // The coordinators have declared this node lost.
   std::function<void()> lost = [] {};
+  // The coordinators are an old copy, so their confirmation of this node does not count.
+  std::function<void()> doubted = [] {};
+  // A coordinator has answered, and does not lead the metadata.
+  std::function<void()> answered = [] {};
   // The report with this sequence is about to be sent.
   std::function<void(uint64_t sequence)> sending = [](uint64_t) {};
   // Returns the node's copy of the metadata, or null.

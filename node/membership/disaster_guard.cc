@@ -51,6 +51,7 @@ absl::Status DisasterGuard::Registered(uint64_t remembered_progress) {
     has_banned_ = true;
   }
   checked_at_ = asked_at_;
+  is_revoked_ = false;
   progress_min_ = std::max(own, remembered_progress);
   if (is_first || own < remembered_progress) runtime_.RaiseProgress(remembered_progress);
   return absl::OkStatus();
@@ -62,6 +63,14 @@ absl::Status DisasterGuard::DeclaredLost() {
       "this node was declared lost by `ringctl recover`. Stop it, empty its data directory and "
       "start it again");
   return runtime_.MarkAllOutdated();
+}
+
+void DisasterGuard::RevokeCheck() {
+  if (!checked_at_.has_value() || std::exchange(is_revoked_, true)) return;
+  LogError(
+      "the coordinators that have confirmed this data directory are an old copy, and it may be as "
+      "old. Its replicas neither vote nor lead until they are confirmed again");
+  runtime_.RevokeConfirmation();
 }
 
 bool DisasterGuard::MayServe() {

@@ -33,6 +33,8 @@ class DisasterGuard {
   // the directory is outdated and the ban could not be stored.
   absl::Status Registered(uint64_t remembered_progress);
   absl::Status DeclaredLost();
+  // Makes the replicas unchecked until the next registration.
+  void RevokeCheck();
   // Returns true once peers and clients may reach the node's replicas. It also passes the result
   // of a check on to them, so it must be called several times a second.
   bool MayServe();
@@ -52,6 +54,7 @@ class DisasterGuard {
   const Duration lease_term_;
   const Instant opened_;
   bool is_asking_again_ = false;
+  bool is_revoked_ = false;
   // These three hold values of Runtime::suspensions.
   uint64_t asked_at_ = 0;
   std::optional<uint64_t> checked_at_;

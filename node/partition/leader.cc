@@ -224,7 +224,7 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
 // must not apply after that, so the refusal needs a receipt.
 void PartitionLeader::Throttle(WaitingRequest waiting, data::v1::Response refusal) {
   const data::v1::Call& call = waiting.pending.request.call();
-  if (!call.refusal_is_final() || call.attempt() <= 1 || !context_.KeepsReceipts())
+  if (!call.refusal_is_final() || call.attempt() <= 1)
     return context_.requests.AnswerWaiting(waiting, std::move(refusal));
   refusal.set_is_final(true);
   Dispatch(std::move(waiting), {.kind = Evaluation::Kind::kNothing, .response = std::move(refusal)},
@@ -323,11 +323,7 @@ void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, ui
   const data::v1::WriteSession& session = waiting.pending.request.session();
   WriteOutcome outcome{.waiters = waiting.TakeWaiters()};
   if (session.session() != 0) outcome.sequence = waiting.sequence();
-  // A transaction's request token already recognizes its commit, but not its cancellation.
-  if (context_.KeepsReceipts() &&
-      (!waiting.pending.request.has_transact_write() ||
-       evaluation.response.error() == data::v1::ERROR_TRANSACTION_CANCELED))
-    outcome.call = CallOf(waiting.pending.request);
+  outcome.call = CallToRecord(waiting.pending.request, evaluation.response);
   // A write that leaves its entries unchanged must wait too, because an earlier write may have
   // queued them. A reply without effects goes through the log for that.
   const data::v1::Request& request = waiting.pending.request;

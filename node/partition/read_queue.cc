@@ -8,7 +8,6 @@
 #include "common/env/executor.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "model/codec/index_codec.h"
 #include "model/large_items.h"
 #include "node/execution/evaluate.h"
@@ -331,8 +330,6 @@ uint64_t ReadQueue::AnswerRead(WaitingRequest& read, const Instant& now) {
   if (read.pending.request.wants_time()) {
     response->set_time_us(context_.EarliestMicros());
     response->set_latest_time_us(context_.LatestMicros());
-    if (!HasFeature(context_.place.registry.cluster_version(), feature::kTimedTokens))
-      response->clear_written_us();
   }
   if (response->has_changes()) response->mutable_changes()->set_clock_us(context_.LatestMicros());
   const bool has_many = response->has_changes() || response->results_size() > 0;

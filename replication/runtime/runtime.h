@@ -98,6 +98,8 @@ class Runtime : public TransportHandler {
   uint64_t suspensions() const { return suspensions_; }
   // Makes all replicas checked, unless suspensions() has passed the value from before the check.
   void Confirm(uint64_t suspensions);
+  // Makes all replicas unchecked, and counts as a suspension.
+  void RevokeConfirmation();
 
   // Lets followers keep history too (MessageKind::kRelease). Otherwise only leaders do.
   void EnableReleases() { sends_releases_ = true; }

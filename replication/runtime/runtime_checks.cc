@@ -32,6 +32,16 @@ void Runtime::DetectSuspension(Worker& worker) {
   for (const auto& [group, replica] : worker.replicas) replica->SetChecked(false);
 }
 
+void Runtime::RevokeConfirmation() {
+  ++suspensions_;
+  for (Worker& worker : workers_) {
+    worker.executor->Post([&worker] {
+      worker.is_checked = false;
+      for (const auto& [group, replica] : worker.replicas) replica->SetChecked(false);
+    });
+  }
+}
+
 void Runtime::Confirm(uint64_t suspensions) {
   confirmed_suspensions_ = suspensions;
   for (Worker& worker : workers_) {

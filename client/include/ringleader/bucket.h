@@ -162,8 +162,8 @@ class BucketHandle {
   // order. In a hashed bucket, this method and the next two scan all keys.
   ItemRange<BucketKey> List(absl::string_view prefix = "") const;
 
-  // Returns those keys with their values. In an ordered bucket, up to 1 MiB of them are a snapshot.
-  // Errors: kValidation, they exceed 256 MiB.
+  // Returns those keys with their values. In an ordered bucket, they are one state. Errors:
+  // kValidation, they exceed 256 MiB; kThrottled, the writes were too frequent for that.
   absl::StatusOr<BucketEntries> Entries(absl::string_view prefix = "") const;
   Future<absl::StatusOr<BucketEntries>> EntriesAsync(absl::string_view prefix = "") const;
 

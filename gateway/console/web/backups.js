@@ -86,6 +86,17 @@ function restoreToTime(history) {
     if (!isLatest && !timeMs) {
       throw new Error(`The time is not valid. Write it with its zone, such as ${earliestOf(history)}.`);
     }
+    // The call names only the table, so a time outside this history could select another table of that name.
+    /** @type {{backups: Backup[]}} */
+    const { backups } = await jobCall("ListBackups");
+    const current = backups.find(({ id }) => id === history.id);
+    if (!current) throw new Error("This history has been deleted.");
+    if (!current.recording && (isLatest || Number(timeMs) > Date.parse(latestOf(current)))) {
+      throw new Error(`This history has ended. The latest time that it can restore is ${latestOf(current)}.`);
+    }
+    if (!isLatest && Number(timeMs) < Date.parse(earliestOf(current))) {
+      throw new Error(`The earliest time that this history can restore is ${earliestOf(current)}.`);
+    }
     await dynamodb("RestoreTableToPointInTime", {
       SourceTableName: history.table.name, TargetTableName,
       ...(isLatest ? { UseLatestRestorableTime: true } : { RestoreDateTime: Number(timeMs) / 1000 }),

@@ -79,6 +79,7 @@ class ItemCounter : public std::enable_shared_from_this<ItemCounter> {
       meta::Statistics& statistics = StatisticsOf(waiting_.back());
       statistics.set_items(counted_.items());
       statistics.set_bytes(counted_.bytes());
+      if (statistics.counted_ms() == 0) statistics.set_counted_ms(described_.table().created_ms());
       waiting_.pop_back();
       return CountNext();
     }

@@ -255,8 +255,10 @@ absl::StatusOr<std::string> TableBody(absl::string_view member, const Call& call
       .Text("TableStatus", is_restoring ? "CREATING" : TableStatusOf(table));
   if (settings.has_restored()) WriteRestoreSummary(settings.restored(), is_restoring, region, json);
   json.Text("TableArn", arn).Text("TableId", TableUuid(table));
-  // DescribeTable has no statistics without a metadata leader, and 0 would claim an empty table.
-  const bool has_sizes = member != "Table" || !response->statistics().empty();
+  // An unknown size is left out, because 0 would claim an empty table.
+  const bool has_sizes =
+      table.state() == meta::TABLE_STATE_CREATING ||
+      (!response->statistics().empty() && response->statistics(0).counted_ms() != 0);
   if (has_sizes) WriteSize(*response, table.id(), "TableSizeBytes", json);
   WriteSettings(table, settings, json);
   WriteEncryption(call, response->encryption(), settings, json);

@@ -3,7 +3,6 @@
 // The request is a serialized BackupRequest. The reply is a BackupResponse, which has the outcome.
 #include <utility>
 
-#include "common/process/features.h"
 #include "gateway/redis/server/server_commands.h"
 #include "gateway/workers/worker.h"
 #include "jobs/snapshot/page_merger.h"
@@ -41,8 +40,6 @@ absl::Status RunSnapshot(const ServerCallPtr& call) {
       !request.ParseFromString(call->arguments[2])) {
     return Refusal("RINGLEADER.SNAPSHOT serves only `ringctl redis export`");
   }
-  // An older coordinator lacks the methods, and the call would only time out.
-  RETURN_IF_ERROR(call->server.engine.store.Require("Consistent exports", feature::kSnapshots));
   request.set_table(snapshot::kRedisSubject);
   gateway::Worker& worker = call->server.engine.databases.worker();
   // The call belongs to its own executor, so the last reference returns there.

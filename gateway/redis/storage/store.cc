@@ -118,15 +118,6 @@ absl::StatusOr<Slot> Store::SlotOf(const Key& key, const Response& response, boo
   return slot;
 }
 
-absl::Status Store::Require(absl::string_view subjects, const Feature& needed) const {
-  const uint32_t version = worker_.cluster_version();
-  if (HasFeature(version, needed)) return absl::OkStatus();
-  if (version == 0) return absl::UnavailableError("TRYAGAIN the gateway has no cluster map yet");
-  return absl::OutOfRangeError(absl::StrCat("ERR ", subjects, " need cluster version ",
-                                            needed.version,
-                                            ": run `ringctl cluster version --raise`"));
-}
-
 void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest request, Answered done,
                     std::optional<flow::Callers> writers) {
   request.set_timeout_ms(timeout_ms_);

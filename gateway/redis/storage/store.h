@@ -21,7 +21,6 @@
 
 #include "common/env/clock.h"
 #include "common/flow/deadline.h"
-#include "common/process/features.h"
 #include "gateway/redis/storage/databases.h"
 #include "gateway/redis/storage/errors.h"
 #include "gateway/redis/storage/reservation.h"
@@ -106,8 +105,6 @@ class Store {
   SharedState& shared() { return shared_; }
   // Makes requests wait for kOutageWaitMax instead of the router's default.
   void WaitOutOutages() { timeout_ms_ = kOutageWaitMax / std::chrono::milliseconds(1); }
-  // Returns an error that names `subjects`, unless the cluster has the feature.
-  absl::Status Require(absl::string_view subjects, const Feature& needed) const;
   Reservation NewReservation(const Priority& priority) { return {worker_, databases_, priority}; }
 
   // Returns the nodes' time of day in milliseconds, if a node has reported it recently.

@@ -5,7 +5,6 @@
 
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "model/item_codec.h"
 #include "model/kept_key.h"
 #include "node/execution/index_reads.h"
@@ -24,9 +23,7 @@ constexpr size_t kOpenKeptDeletesMax = 4096;
 
 absl::Status KeptKeyReaper::Advance() {
   KeptItems::ByKey& kept = context_.state.kept_items().by_key();
-  if (kept.empty() || context_.place.background == nullptr ||
-      !HasFeature(context_.place.registry.cluster_version(), feature::kKeyValue))
-    return absl::OkStatus();
+  if (kept.empty() || context_.place.background == nullptr) return absl::OkStatus();
   const Instant now = context_.Now();
   if (last_turn_.has_value() && WaiterElapsed(*last_turn_, now) < kReaperPeriod)
     return absl::OkStatus();
@@ -36,15 +33,20 @@ absl::Status KeptKeyReaper::Advance() {
   if (answers_->open_deletes > 0) return absl::OkStatus();
   const Duration served = WaiterElapsed(serving_since_, now);
   std::vector<std::string> due;
-  for (const auto& [key, each] : kept) {
+  for (auto& [key, each] : kept) {
+    // No owner can renew a key while its table is being restored.
+    const auto table = context_.state.tables().find(model::TableInKey(key));
+    if (table != context_.state.tables().end() && table->second->is_restoring) each.noted = now;
     if (std::min(served, WaiterElapsed(each.noted, now)) >= each.term) due.push_back(key);
     if (due.size() == kOpenKeptDeletesMax) break;
   }
+  leveldb::WriteBatch forgotten;
+  const size_t listed = kept.size();
   for (const std::string& key : due) {
     ASSIGN_OR_RETURN(const bool is_submitted, SubmitDelete(key));
-    if (!is_submitted) kept.erase(key);
+    if (!is_submitted) context_.state.kept_items().Forget(key, forgotten);
   }
-  return absl::OkStatus();
+  return kept.size() == listed ? absl::OkStatus() : context_.state.store().WriteLocal(forgotten);
 }
 
 void KeptKeyReaper::AskQuorum(const Instant& now) {
@@ -60,7 +62,7 @@ bool KeptKeyReaper::IsServing(const Instant& now) const {
   const std::optional<Instant>& confirmed = answers_->confirmed;
   return confirmed.has_value() && HolderElapsed(*confirmed, now) <= kQuorumSilenceMax &&
          context_.requests.TakesWrites() &&
-         context_.place.background->time.WasTakenWithin(kCoordinatorSilenceMax);
+         context_.place.background->time.HadContactWithin(kCoordinatorSilenceMax);
 }
 
 absl::StatusOr<bool> KeptKeyReaper::SubmitDelete(const std::string& key) {

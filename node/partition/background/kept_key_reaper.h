@@ -2,7 +2,7 @@
 //
 // Only time in which a renewal could have arrived counts. Every term starts again with a new
 // leader, and after each moment in which this leader lacks a quorum, takes no writes, or has no
-// news from the coordinators, through which most owners renew. A delete requires the attribute that
+// news from any coordinator, through which most owners renew. A delete requires the attribute that
 // the reaper has read, so a renewal that is on its way into the log wins.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_KEPT_KEY_REAPER_H_
 #define RINGLEADER_NODE_PARTITION_BACKGROUND_KEPT_KEY_REAPER_H_

@@ -4,7 +4,6 @@
 
 #include "client/protocol/unchecked.h"
 #include "common/base/check.h"
-#include "common/process/features.h"
 #include "node/execution/evaluate.h"
 #include "serving/activity/activity.h"
 
@@ -133,10 +132,6 @@ Duration AdmittedRequests::TimeLeft(const PendingRequest& pending) const {
 
 flow::Deadline DeadlineOf(const PendingRequest& pending) {
   return {pending.received, TimeoutOf(pending.request)};
-}
-
-bool ReplicaContext::KeepsReceipts() const {
-  return HasFeature(place.registry.cluster_version(), feature::kCallReceipts);
 }
 
 int64_t ReplicaContext::EarliestMicros() const {

@@ -134,8 +134,6 @@ struct ReplicaContext {
                ? place.capacity
                : nullptr;
   }
-  // Returns whether the cluster version lets entries have receipts.
-  bool KeepsReceipts() const;
   // Returns a WRONG_ROUTE response that names the leader, if `replica` knows it.
   data::v1::Response WrongRoute(const ReplicaPointer& replica) const;
 };

@@ -58,6 +58,7 @@ absl::Status PartitionState::Load() {
   RETURN_IF_ERROR(store_->CheckIterator(*iterator));
   RETURN_IF_ERROR(transactions_.Load(*store_));
   RETURN_IF_ERROR(receipts_.Open(place_.store.clock.Now()));
+  RETURN_IF_ERROR(kept_items_.Load(*store_, tables()));
   RETURN_IF_ERROR(LoadStreams());
   return LoadSplits();
 }
@@ -196,14 +197,14 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
       if (absl::StartsWith(effect.key, {&kReceiptSpace, 1}))
         trimmable_bytes_ += kBudgetedItemBytesMin;
       expiring_writes_.Note(effect.key, effect.item, tables());
-      kept_items_.NotePut(effect.key, effect.item, tables());
+      kept_items_.NotePut(effect.key, effect.item, tables(), batch);
       recent_keys_.Note(effect.key, entry.index);
       tables_.NoteWrite(effect.key, entry.index);
       return transactions_.ApplyPut(effect.key, {entry.index, time_us, effect.item});
     case EffectTag::kDelete:
       if (store_->reclaimer() != nullptr) store_->reclaimer()->Deleting(effect.key);
       batch.Delete(SliceOf(effect.key));
-      kept_items_.Forget(effect.key);
+      kept_items_.Forget(effect.key, batch);
       recent_keys_.Note(effect.key, entry.index);
       tables_.NoteWrite(effect.key, entry.index);
       ForgetEndedStream(effect.key);

@@ -21,7 +21,6 @@ bool MayLackItem(const StoredResult& result, const data::v1::Request& request) {
 
 }  // namespace
 
-// Both are searched whatever the cluster version, because an earlier leader may have known another.
 bool RepeatedWrites::Answer(WaitingRequest& waiting) {
   if (waiting.pending.request.session().session() != 0 && AnswerBySession(waiting)) return true;
   const std::optional<CallAttempt> call = CallOf(waiting.pending.request);

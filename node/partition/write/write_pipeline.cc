@@ -186,7 +186,7 @@ void WritePipeline::AddOutcome(WriteOutcome outcome, const CallReceipt& receipt,
     calls_[outcome.call->id] = place;
     if (!MUTANT("no-receipts")) AddReceipt(*outcome.call, outcome, receipt, batch.effects);
   } else if (session != 0) {
-    if (outcome.response.item().size() > kResultItemBytesMax && context_.KeepsReceipts())
+    if (outcome.response.item().size() > kResultItemBytesMax)
       AddReceipt({.id = outcome.sequence, .is_first = true}, outcome, receipt, batch.effects);
     batch.effects.Session(
         session, sequence, lowest,

@@ -174,6 +174,9 @@ struct SentTransaction {
   TransactionResults write_results;
 
   absl::StatusOr<std::string> Body(const absl::StatusOr<data::v1::Response>& response) const {
+    // A cancellation says that nothing was applied, which a throttled retry cannot know.
+    if (!response.ok() && !is_read && call->sdk.LeavesOpen(response.status()))
+      return response.status();
     if (!response.ok()) return FailureOf(actions, response.status());
     if (response->error() != data::v1::ERROR_NONE) return CancellationOf(actions, *response);
     if (is_read && static_cast<size_t>(response->results_size()) != actions.size()) {
@@ -198,7 +201,7 @@ absl::Status RunTransaction(const CallPtr& call, Actions actions,
   data::v1::Request request;
   if (!is_read) {
     request.mutable_transact_write()->set_request_token(call->request["ClientRequestToken"].text);
-    call->sdk.Name(request);
+    call->sdk.NameTransaction(request);
   }
   for (TransactionAction& action : actions) {
     data::v1::Request& part = is_read ? *request.mutable_transact_get()->add_gets()

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "client/protocol/call_attempts.h"
+#include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
@@ -23,6 +25,7 @@ constexpr uint64_t kTightDiskItemBytesMax = 2 * kGenerationItemBytesMax;
 constexpr size_t kInlineItemBytesMax = 128;
 constexpr uint64_t kReceiptsPerIndexStep = 50'000;
 constexpr uint32_t kIndexingRetryMs = 5;
+constexpr Duration kEarlyEndShownFor = std::chrono::minutes(10);
 
 uint64_t GenerationReceipts(const ReceiptLimits& limits) {
   return std::clamp<uint64_t>(
@@ -52,10 +55,26 @@ std::optional<CallAttempt> CallOf(const data::v1::Request& request) {
   const data::v1::Call& call = request.call();
   const bool is_resent = request.session().session() != 0 && !request.session().sole_copy() &&
                          !MUTANT("resent-call-is-first");
-  return CallAttempt{
-      .id = {call.id_high(), call.id_low()},
-      .attempt = call.attempt(),
-      .is_first = call.attempt() <= 1 && !is_resent && !MUTANT("first-attempts-are-one-call")};
+  return CallAttempt{.id = {call.id_high(), call.id_low()},
+                     .attempt = call.attempt(),
+                     .is_first = call.attempt() <= client::kCollidingFirstAttempt && !is_resent &&
+                                 !MUTANT("first-attempts-are-one-call")};
+}
+
+// A transaction's request token already recognizes its commit, but not its cancellation. A caller
+// that does not count its attempts could never get past the receipt of a conflict.
+std::optional<CallAttempt> CallToRecord(const data::v1::Request& request,
+                                        const data::v1::Response& outcome) {
+  const auto is_conflict = [](const data::v1::Response& response) {
+    return response.error() == data::v1::ERROR_TRANSACTION_CONFLICT;
+  };
+  if (request.has_transact_write() && outcome.error() != data::v1::ERROR_TRANSACTION_CANCELED)
+    return std::nullopt;
+  if (request.call().attempt() >= client::kUncountedAttempt &&
+      (is_conflict(outcome) || std::ranges::any_of(outcome.results(), is_conflict))) {
+    return std::nullopt;
+  }
+  return CallOf(request);
 }
 
 bool Repeats(const CallAttempt& request, const CallAttempt& earlier, bool has_applied) {
@@ -81,7 +100,7 @@ CallReceipts::~CallReceipts() {
 absl::Status CallReceipts::Open(const Instant& now) {
   for (ReceiptQueue* queue : {&first_attempts_, &retries_, &items_})
     RETURN_IF_ERROR(queue->Open(now));
-  return retries_.IndexOlder(UINT64_MAX);
+  return absl::OkStatus();
 }
 
 void CallReceipts::Apply(absl::Span<const CallReceipt> receipts, uint64_t index, const Instant& now,
@@ -105,21 +124,22 @@ void CallReceipts::Apply(absl::Span<const CallReceipt> receipts, uint64_t index,
 }
 
 absl::StatusOr<std::optional<data::v1::Response>> CallReceipts::Find(const CallAttempt& request) {
-  ASSIGN_OR_RETURN(std::optional<data::v1::Response> response, FindIn(retries_, request));
-  if (!response.has_value() && !request.is_first) {
-    RETURN_IF_ERROR(first_attempts_.IndexOlder(kReceiptsPerIndexStep));
-    ASSIGN_OR_RETURN(response, FindIn(first_attempts_, request));
-    if (!response.has_value() && !first_attempts_.is_indexed()) {
-      response = ErrorResponse(data::v1::ERROR_UNAVAILABLE,
-                               "the partition is still reading the receipts of earlier writes");
-      response->set_retry_after_ms(kIndexingRetryMs);
+  for (ReceiptQueue* queue : {&retries_, &first_attempts_}) {
+    if (queue == &first_attempts_ && request.is_first) break;
+    RETURN_IF_ERROR(queue->IndexOlder(kReceiptsPerIndexStep));
+    ASSIGN_OR_RETURN(std::optional<data::v1::Response> response, FindIn(*queue, request));
+    if (response.has_value()) {
+      RARE_BRANCH("receipt: a request is answered from it");
+      totals_.repeats.Add();
       return response;
     }
+    if (queue->is_indexed()) continue;
+    response = ErrorResponse(data::v1::ERROR_UNAVAILABLE,
+                             "the partition is still reading the receipts of earlier writes");
+    response->set_retry_after_ms(kIndexingRetryMs);
+    return response;
   }
-  if (!response.has_value()) return response;
-  RARE_BRANCH("receipt: a request is answered from it");
-  totals_.repeats.Add();
-  return response;
+  return std::optional<data::v1::Response>();
 }
 
 absl::StatusOr<std::optional<data::v1::Response>> CallReceipts::FindIn(
@@ -164,6 +184,7 @@ absl::Status CallReceipts::Maintain(const Instant& now, bool is_disk_tight) {
         first_attempts_.weight() == 0 ||
         (retries_.weight() != 0 && retries_.oldest().raw < first_attempts_.oldest().raw);
     totals_.forgotten_receipts.Add((drops_retries ? retries_ : first_attempts_).DropOldest());
+    WarnOfEarlyEnd(now);
     Publish();
   }
   const uint64_t item_bytes_max =
@@ -174,7 +195,15 @@ absl::Status CallReceipts::Maintain(const Instant& now, bool is_disk_tight) {
   }
   for (ReceiptQueue* queue : {&first_attempts_, &retries_, &items_})
     RETURN_IF_ERROR(queue->DeleteDropped());
-  return first_attempts_.IndexOlder(kReceiptsPerIndexStep);
+  return (retries_.is_indexed() ? first_attempts_ : retries_).IndexOlder(kReceiptsPerIndexStep);
+}
+
+void CallReceipts::WarnOfEarlyEnd(const Instant& now) {
+  if (totals_.warns_until_ns.exchange((now.boot + kEarlyEndShownFor).count()) > now.boot.count())
+    return;
+  LogWarning(
+      "receipts end early for lack of memory, so a late retry of a write can apply twice. "
+      "Raise --memory, or add nodes");
 }
 
 void CallReceipts::Publish() {

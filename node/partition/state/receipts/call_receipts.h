@@ -4,8 +4,8 @@
 // Every replica stores the receipts of the entries that it applies. It forgets them by its own
 // clock and within its node's bounds, so they are no part of the state that replicas compare.
 //
-// Receipts of first attempts and of retries are apart, because a first attempt can only repeat a
-// retry. It thus searches few receipts, and never waits while a reopened replica indexes the rest.
+// The first attempts of calls whose ids may collide have a series of their own, because they cannot
+// repeat each other. A reopened replica indexes its receipts in steps, and calls wait for that.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_STATE_RECEIPTS_CALL_RECEIPTS_H_
@@ -31,6 +31,10 @@ struct ReceiptLimits {
 
 // Returns the call of a client's write that names one.
 std::optional<CallAttempt> CallOf(const data::v1::Request& request);
+
+// Returns that call if this outcome of the write needs its receipt.
+std::optional<CallAttempt> CallToRecord(const data::v1::Request& request,
+                                        const data::v1::Response& outcome);
 
 // Returns whether a request gets the outcome of an earlier one. An outcome without an effect does
 // not bar the attempts after its own, because they show that the caller has not accepted it.
@@ -61,6 +65,7 @@ class CallReceipts {
                                                            const CallAttempt& request) const;
   absl::StatusOr<data::v1::Response> OutcomeOf(const CallReceipt& receipt, uint64_t index) const;
   void Publish();
+  void WarnOfEarlyEnd(const Instant& now);
 
   const ReceiptLimits limits_;
   ReceiptTotals own_totals_;
