@@ -248,6 +248,14 @@ groups:
           description: "Reads there wait. Its storage is slower than the log: see `ringleader_storage_write_stalls_total` and the disk's load."
           runbook: docs/operations/alerts.md#ringleaderapplybehind
 
+      - alert: RingleaderReceiptsEndEarly
+        expr: increase(ringleader_receipts_forgotten_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Receipts end early on {{ $labels.instance }}"
+          description: "A late retry of a write can apply twice. Raise --memory of that node, or add nodes."
+          runbook: docs/operations/alerts.md#ringleaderreceiptsendearly
+
       - alert: RingleaderBackupFailed
         expr: increase(ringleader_backup_failures_total[1h]) > 0
         labels: {severity: warning}

@@ -30,6 +30,7 @@
 #include "common/options/options.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "tests/simulation/cluster/clones_run.h"
 #include "tests/simulation/cluster/cluster_run.h"
 #include "tests/simulation/cluster/copies_run.h"
 #include "tests/simulation/cluster/damage_run.h"
@@ -47,7 +48,7 @@ namespace {
 
 std::vector<std::string> WorldNames() {
   return {"cluster", "raft", "gateways",  "large",   "elastic", "regions", "volume", "deposed",
-          "damage",  "sick", "key-value", "upgrade", "disk",    "growth",  "copies"};
+          "damage",  "sick", "key-value", "upgrade", "disk",    "growth",  "copies", "clones"};
 }
 
 struct Words {
@@ -81,7 +82,8 @@ void Define(OptionSet& options, Words& words) {
                              "heavy writer on slow disks, restores under deposed leaders, "
                              "a bad block on every replica, one machine or link that stays sick, "
                              "watches and locks, an upgrade from a released cluster version, "
-                             "requests that wait for the disk, or copies of data directories"},
+                             "requests that wait for the disk, copies of data directories, or a "
+                             "clone at the same addresses"},
                     WorldNames(), &words.world);
   options.AddChoice(
       {.name = "layout",
@@ -157,6 +159,7 @@ RunResult Run(const Words& words, uint64_t seed) {
                      : words.world == "regions"   ? RunRegions(seed)
                      : words.world == "damage"    ? RunDamagedReplicas(seed)
                      : words.world == "copies"    ? RunCopies(seed)
+                     : words.world == "clones"    ? RunClones(seed)
                      : words.world == "disk"      ? RunParkedRequests(seed)
                      : words.world == "deposed"   ? RunDeposedLeaders(seed)
                      : words.world == "sick"      ? RunSickMachine(seed, layout)

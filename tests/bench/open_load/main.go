@@ -94,7 +94,7 @@ func newCall() namedCall {
 		}
 		body = append(strconv.AppendInt(body, number, 10), texts[i+1]...)
 	}
-	return namedCall{strconv.FormatUint(rand.Uint64(), 16), body}
+	return namedCall{fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64()), body}
 }
 
 func (c namedCall) request(number int) []byte {

@@ -9,14 +9,15 @@ lock. Its expected.json has the values as Latin-1, the keys that have expired, a
 
 compat/cluster-2aa870e4.tar.xz holds a cluster of version 11 with three coordinators and three partitions. They were
 killed during transfers between the items of `accounts`, and while a lock had a holder and two waiters.
+
+compat/cluster-f2ea83c.tar.xz holds a cluster of version 12 with three coordinators. It was killed after two splits, with
+receipts, a kept key, a held lock and an unfinished export.
 """
 
 import base64
 import json
 import subprocess
 import unittest
-import urllib.request
-import uuid
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +29,18 @@ TABLES = ["blobs", "empty", "orders"]
 
 def items_in(path: Path) -> list[str]:
     return sorted(json.dumps(json.loads(line), sort_keys=True) for line in path.read_text().splitlines())
+
+
+def unpacked(archive: str) -> Cluster:
+    cluster = Cluster(coordinators=3, partitions=0)
+    subprocess.run(["tar", "-xf", ARCHIVE.with_name(archive), "--no-same-owner", "--transform", r"s,^\./cluster/,./,",
+                    "-C", cluster.directory], check=True)
+    return cluster
+
+
+def config_of(cluster: Cluster) -> dict[str, Any]:
+    entries = json.loads(cluster.ringctl("--output", "json", "kv", "entries", "config").stdout)["entries"]
+    return {each["key"]: each["value"] for each in entries}
 
 
 class CompatTest(unittest.TestCase):
@@ -45,10 +58,10 @@ class CompatTest(unittest.TestCase):
         cluster = Cluster(nodes=3, partitions=8)
         subprocess.run(["tar", "-xf", ARCHIVE, "--no-same-owner", "-C", cluster.directory], check=True)
         with cluster:
-            self.assertEqual(cluster.status()["cluster_version"], 11)
+            self.assertEqual(cluster.status()["cluster_version"], 12)
             self.expect_all_items(cluster)
             cluster.ringctl("cluster", "version", "--raise")
-            self.assertGreater(cluster.status()["cluster_version"], 11)
+            self.assertGreater(cluster.status()["cluster_version"], 12)
             self.expect_all_items(cluster)
             for name in cluster.commands:
                 cluster.kill(name)
@@ -65,7 +78,7 @@ class CompatTest(unittest.TestCase):
         expected = json.loads(Path(cluster.directory, "expected.json").read_text())
         tokens = [expected["last_token"]]
         with cluster:
-            self.assertEqual(cluster.status()["cluster_version"], 11)
+            self.assertEqual(cluster.status()["cluster_version"], 12)
             for step in (("health",), ("cluster", "version", "--raise"), ("locks", "prune", "--unused-s", "0")):
                 cluster.ringctl(*step)
                 entries = json.loads(cluster.ringctl("--output", "json", "kv", "entries", "settings").stdout)["entries"]
@@ -76,39 +89,35 @@ class CompatTest(unittest.TestCase):
                                                   "echo $RINGLEADER_LOCK_TOKEN").stdout))
                 self.assertGreater(tokens[-1], tokens[-2])
 
-    def test_the_last_release_opens_whole_and_keeps_receipts_only_after_the_raise(self) -> None:
-        def ask(*words: str) -> Any:
-            return json.loads(cluster.ringctl("--output", "json", *words).stdout)
-
-        def put_and_count_receipts() -> float:
-            body = json.dumps({"TableName": "calls", "Item": {"id": {"S": str(uuid.uuid4())}}})
-            headers = {"X-Amz-Target": "DynamoDB_20120810.PutItem", "amz-sdk-invocation-id": "1",
-                       "amz-sdk-request": "attempt=1"}
-            urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
-                urllib.request.Request(f"http://{gateway}/", body.encode(), headers), timeout=120).close()
-            return sum(cluster.metric(name, "ringleader_receipts") for name in cluster.node_addresses)
-
-        cluster = Cluster(coordinators=3, partitions=0)
-        gateway = cluster.new_address("coordinator-0")
-        cluster.commands["coordinator-0"] += ["--dynamodb-listen", gateway]
-        subprocess.run(["tar", "-xf", ARCHIVE.with_name("cluster-2aa870e4.tar.xz"), "--no-same-owner", "--transform",
-                        r"s,^\./cluster/,./,", "-C", cluster.directory], check=True)
+    def test_a_cluster_that_was_killed_during_transfers_opens_whole(self) -> None:
+        cluster = unpacked("cluster-2aa870e4.tar.xz")
         expected = json.loads(Path(cluster.directory, "expected.json").read_text())
         tokens = [expected["last_token"]]
         with cluster:
             self.assertEqual((cluster.status()["cluster_version"], len(cluster.partitions())),
-                             (11, expected["partitions"]))
-            cluster.ringctl("table", "create", "calls", "--key", "id:S")
-            put_and_count_receipts()
+                             (12, expected["partitions"]))
             for step in (("health",), ("cluster", "version", "--raise")):
-                self.assertEqual(sum(cluster.metric(name, "ringleader_receipts") for name in cluster.node_addresses), 0)
                 cluster.ringctl(*step)
-                self.assertEqual({each["key"]: each["value"] for each in ask("kv", "entries", "config")["entries"]},
-                                 expected["config"])
+                self.assertEqual(config_of(cluster), expected["config"])
                 accounts = cluster.exported("accounts")
                 self.assertEqual((len(accounts), sum(each.get("n", 0) for each in accounts)),
                                  (expected["accounts"], expected["sum"]))
                 tokens.append(int(cluster.ringctl("lock", expected["lock"], "--", "sh", "-c",
                                                   "echo $RINGLEADER_LOCK_TOKEN").stdout))
                 self.assertGreater(tokens[-1], tokens[-2])
-            await_true(120, put_and_count_receipts, lambda: "no write leaves a receipt")
+
+    def test_the_last_release_opens_whole_and_its_kept_key_ends(self) -> None:
+        cluster = unpacked("cluster-f2ea83c.tar.xz")
+        expected = json.loads(Path(cluster.directory, "expected.json").read_text())
+        tokens = [int(expected["last_token"])]
+        with cluster:
+            for step, version in ((("health",), 12), (("cluster", "version", "--raise"), 13)):
+                cluster.ringctl(*step)
+                self.assertEqual(cluster.status()["cluster_version"], version)
+                await_true(120, lambda: config_of(cluster) == expected["config"], lambda: config_of(cluster))
+                lines = cluster.ringctl("export", "orders", "--dynamodb-json").stdout.splitlines()
+                orders = [line.get("Item", line) for line in map(json.loads, lines)]
+                self.assertTrue(sorted(orders, key=lambda item: item["pk"]["S"]) == expected["orders"], "orders differ")
+                tokens.append(int(cluster.ringctl("lock", expected["lock"], "--", "sh", "-c",
+                                                  "echo $RINGLEADER_LOCK_TOKEN").stdout))
+                self.assertGreater(tokens[-1], tokens[-2])

@@ -216,7 +216,7 @@ function testBackups() {
     await page.clock.setFixedTime(Math.round(1000 * latestS) + 120_000);
     await press(page, "Restore to a time");
     await submit(page, { Time: "yesterday" }, "The time is not valid");
-    await submit(page, { Time: "2001-01-01T00:00:00Z" }, "Invalid restore time");
+    await submit(page, { Time: "2001-01-01T00:00:00Z" }, "The earliest time that this history can restore");
     await picture(page, "restore");
     await submit(page, { Time: "2 minutes ago" });
     await shows(page, "#table-details h2", "ledger-restored active");
@@ -390,12 +390,28 @@ export function testChanges() {
     await picture(page, "partitions");
   });
 
-  // This test comes last, because the history of the table that was deleted above ends only at its next pass.
+  pageTest("the row of a table that was replaced restores that table, and not its successor", async (page) => {
+    const record = async (state) => {
+      await createTable("carts", "kind");
+      await put("carts", { id: { S: "one" }, state: { S: state } });
+      control("backup", "continuous", "carts", "on");
+    };
+    await record("old");
+    await page.goto(`${OPEN}/console/#backups`);
+    await shows(page, "#history-list tr", /^cartsrecording/);
+    await press(rowOf(page, "#history-list", "carts"), "Restore to a time");
+    await dynamodb("DeleteTable", { TableName: "carts" });
+    await record("new");
+    await submit(page, {}, "This history has ended");
+    await submit(page, { Time: (await dialogOf(page).textContent()).match(/can restore is (\S+\d)\./)[1] });
+    await shows(page, "#table-details h2", "carts-restored active");
+    assert.equal((await stored("carts-restored", "one")).state.S, "old");
+  });
+
   pageTest("a deleted table is restored to the end of its history", async (page) => {
-    await until(() => !/history +ledger +running/.test(control("job", "list")), 240_000);
     await page.goto(`${OPEN}/console/#backups`);
     await shows(page, "#history-list tr", /^ledgerended/);
-    await press(page, "Restore to a time");
+    await press(rowOf(page, "#history-list", "ledger"), "Restore to a time");
     await submit(page, { "New table": "ledger" });
     await shows(page, "#table-details h2", "ledger active");
     assert.equal((await stored("ledger", "one")).state.S, "broken");

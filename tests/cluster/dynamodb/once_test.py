@@ -106,11 +106,11 @@ class AttemptsTest(GatewayTest):
             self.assertEqual(call.attempt(1), error)
             self.assertIsNone(item_of(self.cluster, self.table))
 
-    def test_one_id_drops_no_write_of_two_first_attempts_or_of_another_body(self):
+    def test_one_id_drops_no_write_of_another_body(self):
         call, other = addition(self.cluster, self.table), addition(self.cluster, self.table, ReturnValues="NONE")
         other.id = call.id
-        self.assertEqual([call.attempt(1), call.attempt(1), other.attempt(2)], [{}] * 3)
-        self.assertEqual(item_of(self.cluster, self.table)["n"], {"N": "3"})
+        self.assertEqual([call.attempt(1), other.attempt(2)], [{}] * 2)
+        self.assertEqual(item_of(self.cluster, self.table)["n"], {"N": "2"})
 
     def test_a_repeated_creation_or_deletion_gets_its_first_answer_and_spares_a_successor(self):
         definition = {"TableName": f"{self.table}-again", "KeySchema": key_schema("id"),
@@ -122,6 +122,8 @@ class AttemptsTest(GatewayTest):
         self.assertEqual(Call(self.cluster, "CreateTable", **definition).attempt(2), "ResourceInUseException")
         delete = Call(self.cluster, "DeleteTable", TableName=definition["TableName"])
         deleted = delete.attempt(1)
+        for size in ("ItemCount", "TableSizeBytes"):  # these are unknown once the table is gone
+            deleted["TableDescription"].pop(size, None)
         await_true(120, lambda: isinstance(Call(self.cluster, "CreateTable", **definition).attempt(1), dict), str)
         self.cluster.await_active(definition["TableName"])
         self.assertEqual((delete.attempt(2), deleted["TableDescription"]["TableStatus"]), (deleted, "DELETING"))

@@ -189,17 +189,17 @@ class TriggerCopyTest(CopyTest):
         self.await_delivery(self.original, "original")
         self.copy.kill("coordinator-0")
         self.copy.start("coordinator-0")
-        self.copy.await_health(WAIT_S)
+        put(self.copy, "restarted")
         self.await_delivery(self.original, "later")
         self.assertFalse(self.has_delivered("staged"))
-        self.assertIn("confirm-move", self.copy.ringctl("health").stdout)
+        self.assertRegex(self.copy.ringctl("health", check=False).stdout, "alarm: .*confirm-move")
         self.assertIn("confirm-move", self.copy.ringctl("trigger", "list", check=False).stderr)
         self.assertIn(SECOND_CLUSTER, self.copy.ringctl("cluster", "confirm-move", check=False).stderr)
 
         kill_all(self.original)
         self.copy.ringctl("cluster", "confirm-move")
         await_true(WAIT_S, lambda: self.has_delivered("staged"), lambda: self.calls)
-        self.assertNotIn("confirm-move", self.copy.ringctl("health").stdout)
+        self.copy.await_health(WAIT_S)
 
     def test_the_same_directories_on_new_ports_keep_their_jobs_in_the_worst_order(self) -> None:
         for words in self.copy.commands.values():

@@ -108,7 +108,7 @@ class CommandsTest(unittest.TestCase):
                          {"snapshot": True, "entries": [{"key": "b", "value": "-4"}]})
         self.assertEqual(self.json("kv", "delete", "tree", "a/", "--prefix"), {"deleted": 1})
 
-    def test_a_bucket_without_its_expiry_setting_opens_and_expires_again(self) -> None:
+    def test_a_bucket_without_its_expiry_setting_opens_unchanged(self) -> None:
         for name, kind, keys in (("hashed", (), ("--key", "key")),
                                  ("sorted", ("--ordered",), ("--key", "bucket", "--sort", "key"))):
             self.ringctl("kv", "put", name, "lasting", "1", *kind)
@@ -117,9 +117,8 @@ class CommandsTest(unittest.TestCase):
             self.ringctl("export", name, file, "--dynamodb-json")
             self.ringctl("import", copy, file, "--create", *keys)
             await_true(WAIT_S, lambda: self.ringctl("kv", "entries", copy) == b"lasting\t1\n", lambda: "it stays")
-            self.assertNotIn(b"expires", self.ringctl("table", "describe", copy), "a read has changed the table")
             self.assertEqual(self.json("kv", "create", copy)["ordered"], bool(kind))
-            self.assertIn(b"expires", self.ringctl("table", "describe", copy))
+            self.assertNotIn(b"expires", self.ringctl("table", "describe", copy), "opening has changed the table")
 
     def test_an_operator_lists_shows_breaks_and_prunes_locks(self) -> None:
         table = ("--table", "operated")

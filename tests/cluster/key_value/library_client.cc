@@ -225,7 +225,7 @@ TEST_F(KeyValueTest, APrefixOfSeveralPagesIsReadAndWatched) {
   for (const char* key : {"a", "b", "c", "d"})
     EXPECT_SUCCESS(bucket.Put(key, std::string(390'000, 'v')));
   const BucketEntries entries = bucket.Entries().value();
-  EXPECT_TRUE(entries.values.size() == 4 && !entries.is_snapshot);
+  EXPECT_TRUE(entries.values.size() == 4 && entries.is_snapshot);
   const WatchHandle watch = bucket.WatchPrefix("", [&](const auto& read) {
     if (read.ok()) latest_.Set("[" + absl::StrJoin(read->changed, "") + "]");
   });
@@ -360,7 +360,7 @@ TEST_F(KeyValueTest, ADeniedPermissionIsNamed) {
   EXPECT_SUCCESS(bucket_.Put("a", "polled"));
   latest_.Await("polled");
 
-  // This user cannot turn on the expiry of a restored bucket, and still sees no expired value.
+  // A bucket without its expiry opens, and still shows no expired value.
   EXPECT_SUCCESS(client_->UpdateTable(name_, {.expiry_attribute = ""}).status());
   const auto later =
       Connect({.route = RoutePolicy::kCoordinators, .timeout = 60s, .credentials = [key] {

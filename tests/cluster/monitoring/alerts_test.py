@@ -61,6 +61,7 @@ FAULTS = {
     "TableThrottled": gauge('cluster_table_throttled_per_second{table="a"}', 0.5, 5),
     "LeadersUnstable": counter("raft_elections_started_total", 1, 10) + gauge("cluster_partitions", 8, 8),
     "ApplyBehind": gauge("raft_apply_lag_entries_max", 100, 200000),
+    "ReceiptsEndEarly": counter("receipts_forgotten_total", 0, 100),
     "BackupFailed": gauge("backup_failures_total"),
     "Warning": gauge('warning_info{cause="a"}'),
     "ReplicationBehind": gauge("replication_lag_seconds", 1, 100),

@@ -194,6 +194,7 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
   options.shard_period = options_.shard_period;
   options.scrub_period = std::max<Duration>(options_.node.scrub.period, std::chrono::seconds(5));
   options.versions = coordinator_versions_;
+  options.directory_id = options_.directory_id;
   options.runtime = options_.coordinator_runtime;
   options.data.cache.bytes_max = options_.door_cache_bytes;
   options.data.probes_links = options_.node.probes_links;
@@ -210,7 +211,9 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
       Coordinator::Start(options, {*files, *machine.network, *machine.threads, *machine.clock},
                          random_.Fork()));
   if (!options_.jobs.has_value()) return absl::OkStatus();
-  coordinator::JobStores stores{.backups = {&backup_location_, [](ObjectStore*) {}},
+  ObjectStore* const location =
+      options_.backup_location != nullptr ? options_.backup_location : &backup_location_;
+  coordinator::JobStores stores{.backups = {location, [](ObjectStore*) {}},
                                 .location = "simulated",
                                 .trigger_targets = options_.trigger_targets,
                                 .limits = *options_.jobs};

@@ -74,6 +74,8 @@ struct ClusterOptions {
   Duration attempt_timeout = std::chrono::seconds(3);
   std::optional<backup::JobLimits> jobs;  // without them, the coordinators run no jobs
   std::shared_ptr<triggers::TriggerTargets> trigger_targets;  // set together with `jobs`
+  std::string directory_id;                // of each coordinator; empty: its path
+  ObjectStore* backup_location = nullptr;  // of another world; null: this one has its own
   // With `jobs`: returns the options of a coordinator. Null: the cluster belongs to no region.
   std::function<regions::RegionOptions(HostId)> region;
   VersionRange coordinator_versions;                      // the cluster forms at the newest

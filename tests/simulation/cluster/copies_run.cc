@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
 #include "common/base/status.h"
+#include "ringleader/bucket.h"
 #include "tests/simulation/cluster/cluster_copy.h"
 #include "tests/simulation/cluster/native_requests.h"
 
@@ -22,8 +23,10 @@ ClusterOptions DrawCopiedCluster(Random& random) {
   options.clients = 1;
   options.partitions = random.Chance(0.5) ? 1 : 2;
   options.routes = {RoutePolicy::kDirect};
-  options.cache_bytes = {0};
+  options.cache_bytes = {1 << 20};
+  options.node.partition.walk_step_bytes = 0;  // as in a partition that is too large for a pass
   options.request_timeout = std::chrono::seconds(10);
+  options.node.partition.receipts.memory_bytes_max = 200;
   options.node.memtable_bytes = 16 << 20;
   options.watch_period = std::chrono::milliseconds(100);
   return options;
@@ -60,7 +63,9 @@ class CopiesRun {
           .status();
     }));
     std::vector<Scene> scenes = {&CopiesRun::StartOldDirectory, &CopiesRun::DisturbOneByOne,
-                                 &CopiesRun::SuspendAll, &CopiesRun::StartCopy};
+                                 &CopiesRun::SuspendAll,        &CopiesRun::StartCopy,
+                                 &CopiesRun::PauseCoordinator,  &CopiesRun::PauseReader,
+                                 &CopiesRun::RestartWithKeptKey};
     Shuffle(scenes);
     for (const Scene scene : scenes) {
       RETURN_IF_ERROR(PutAll());
@@ -69,7 +74,24 @@ class CopiesRun {
       RETURN_IF_ERROR(CheckAll());
       RETURN_IF_ERROR(AwaitHealth());
     }
-    return absl::OkStatus();
+    return OverflowReceipts();
+  }
+
+  absl::Status OverflowReceipts() {
+    return Await([this]() -> absl::Status {
+      data::v1::Request put = PutOf(0, ++values_[0]);
+      put.mutable_call()->set_attempt(2);
+      for (int call = 0; call < 10; ++call) {
+        put.mutable_call()->set_id_high(random_.Next());
+        NativeClient(world_).Execute(put);
+      }
+      ASSIGN_OR_RETURN(const auto status,
+                       world_.administration().Administer<coordinator::v1::StatusResponse>(
+                           "Status", coordinator::v1::StatusRequest()));
+      return absl::StrContains(status.DebugString(), "Receipts end early")
+                 ? absl::OkStatus()
+                 : absl::UnavailableError("health does not warn of receipts that end early");
+    });
   }
 
   // The old directory and the node that was away form a majority without the later writes.
@@ -129,6 +151,68 @@ class CopiesRun {
       return absl::InternalError("unchecked nodes have answered: " + read.ShortDebugString());
     StartAll(MachineKind::kCoordinator);
     return absl::OkStatus();
+  }
+
+  absl::Status PauseCoordinator() {
+    if (world_.options().coordinators > 1) return absl::OkStatus();
+    world_.Pause(1);
+    Idle(9, 20);
+    world_.Resume(1);
+    for (int look = 0; look < 100; ++look) {
+      simulation_.RunFor(std::chrono::milliseconds(20));
+      const auto& metadata = world_.machine(1).coordinator->store().metadata();
+      for (const auto& [id, record] : metadata.nodes()) {
+        if (!record.node().alive())
+          return absl::InternalError("a coordinator takes its own pause for the death of a node");
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // Only the time of day shows the pause of the reader's machine.
+  absl::Status PauseReader() {
+    Item key;
+    key.Set("id", AttributeValue::String("0"));
+    for (int read = 0; read < 20; ++read) world_.connection(0).Get(kCopiedTable, key).IgnoreError();
+    const Duration began = simulation_.now();
+    world_.Pause(kClientHosts + 1);
+    RETURN_IF_ERROR(PutAll());
+    Idle(1, 5);
+    world_.machine(kClientHosts + 1).clock->JumpBoth((began - simulation_.now()) * 99 / 100);
+    world_.Resume(kClientHosts + 1);
+    const absl::StatusOr<ReadResult> read = world_.connection(0).Get(kCopiedTable, key);
+    if (read.ok() && read->item.Find("n")->number() != Decimal(values_[0]))
+      return absl::DataLossError("a hit has survived a jump of the time of day");
+    return absl::OkStatus();
+  }
+
+  // The key's owner is dead, and most coordinators are too once the nodes have restarted.
+  absl::Status RestartWithKeptKey() {
+    ASSIGN_OR_RETURN(const BucketHandle bucket, world_.connection(0).OpenBucket("kept"));
+    const data::v1::Request put =
+        PutJson("kept", R"({"key":"dead","ringleader:kept":{"owner":1,"term_ms":6000}})");
+    RETURN_IF_ERROR(
+        Await([&] { return client::StatusOfResponse(NativeClient(world_).Execute(put)); }));
+    // The children of a split do not apply the put again.
+    for (const auto& [id, partition] : world_.Partitions()) {
+      coordinator::v1::SplitPartitionRequest request;
+      request.set_partition(id);
+      world_.administration()
+          .Administer<coordinator::v1::AdminResponse>("SplitPartition", request)
+          .IgnoreError();
+    }
+    Idle(2, 4);
+    KillAll(MachineKind::kNode);
+    StartAll(MachineKind::kNode);
+    RETURN_IF_ERROR(AwaitHealth());
+    const bool loses_leader = world_.options().coordinators > 1 && random_.Chance(0.5);
+    for (HostId host = 2; loses_leader && host <= 3; ++host) world_.Kill(host);
+    simulation_.RunFor(std::chrono::seconds(loses_leader ? 14 : 8));
+    const BucketHandle::Found found = bucket.Get("dead");
+    for (HostId host = 2; loses_leader && host <= 3; ++host) world_.Start(host);
+    RETURN_IF_ERROR(found.status());
+    return found->has_value() ? absl::InternalError("the kept key of a dead owner stays")
+                              : absl::OkStatus();
   }
 
   // The original starts as a whole at a random place among the copy's servers. A user writes to

@@ -212,12 +212,12 @@ class DeposedRun {
 
   // Sets the leader's clock beyond the retention of the closed backup.
   void SetLeaderAhead() {
-    constexpr Duration kStep = std::chrono::days(40);
+    constexpr Duration kClockStep = std::chrono::days(40);
     const HostId leader = world_.MetadataLeader();
     if (leader == 0) return;
-    world_.machine(leader).clock->JumpWall(kStep);
+    world_.machine(leader).clock->JumpWall(kClockStep);
     simulation_.RunFor(2 * world_.options().jobs->verify_period);
-    world_.machine(leader).clock->JumpWall(-kStep);
+    world_.machine(leader).clock->JumpWall(-kClockStep);
   }
 
   // A leader that is also cut off does not learn of its successor when it resumes.

@@ -72,6 +72,18 @@ void OnceWorkload::Count(const std::string& key) {
     Expect(FirstNumber(reply) == next, absl::StrCat("addition ", next, " to ", key), reply);
     Continue(kOncePauseMax, [this, key] { ReadCached(key); });
   };
+  if (random_.Chance(0.2)) {
+    const auto count = [this, key](const GatewayReply&) {
+      ++expected_[key];
+      Continue(kOncePauseMax, [this, key] { ReadCached(key); });
+    };
+    return caller_.Call("TransactWriteItems",
+                        absl::StrCat(R"({"TransactItems":[{"Update":{)", OnceKey(key),
+                                     R"(,"UpdateExpression":"ADD n :one",)",
+                                     R"("ExpressionAttributeValues":{":one":{"N":"1"}}}}]})"),
+                        Then(key, count, [this] { Count(NewKey()); }),
+                        "TransactionCanceledException");
+  }
   caller_.Call("UpdateItem", OnceAddition(key, kPaddings[random_.Below(kPaddings.size())]),
                Then(key, check, [this] { Count(NewKey()); }));
 }

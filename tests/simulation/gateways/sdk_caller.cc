@@ -15,24 +15,35 @@ struct SdkCaller::Pending {
   uint64_t id = 0;
   Duration deadline{0};
   int attempts = 0;
+  bool is_counted = true;
+  bool may_collide = false;
+
+  // A batch reports a refused statement as not applied, unless its count shows a retry.
+  bool MayBeResent() const { return !may_collide && operation != "BatchExecuteStatement"; }
 };
 
 void SdkCaller::Call(std::string operation, std::string body, GatewayClients::Done done,
                      std::string retried) {
-  Attempt(std::make_shared<Pending>(Pending{std::move(operation), std::move(body), std::move(done),
-                                            std::move(retried), ++last_id_,
-                                            world_.simulation().now() + kSdkCallMax}));
+  const auto call = std::make_shared<Pending>(
+      Pending{std::move(operation), std::move(body), std::move(done), std::move(retried),
+              ++last_id_, world_.simulation().now() + kSdkCallMax});
+  call->may_collide = call->operation != "TransactWriteItems" && random_.Chance(0.3);
+  call->is_counted = !call->MayBeResent() || random_.Chance(0.7);
+  Attempt(call);
 }
 
 void SdkCaller::CallOnce(const std::string& operation, std::string body, uint64_t id,
                          GatewayClients::Done done) {
-  Send({.operation = operation, .body = std::move(body), .id = id}, 1, std::move(done));
+  Send({.operation = operation, .body = std::move(body), .id = id, .may_collide = true}, 1,
+       std::move(done));
 }
 
 void SdkCaller::Send(const Pending& call, int attempt, GatewayClients::Done done) {
-  clients_.DynamoDb(call.operation, call.body, std::move(done), call.retried,
-                    {{"amz-sdk-invocation-id", absl::StrCat(call.id)},
-                     {"amz-sdk-request", absl::StrCat("attempt=", attempt, "; max=100")}});
+  HttpHeaders headers = {{"amz-sdk-invocation-id", absl::StrCat(std::string(32, '0'), call.id)},
+                         {"user-agent", call.may_collide ? "aws-sdk-cpp/1.11" : "aws-sdk-php/3"}};
+  if (call.is_counted)
+    headers.emplace_back("amz-sdk-request", absl::StrCat("attempt=", attempt, "; max=100"));
+  clients_.DynamoDb(call.operation, call.body, std::move(done), call.retried, std::move(headers));
 }
 
 void SdkCaller::AttemptAfter(const std::shared_ptr<Pending>& call, Duration pause_max) {
@@ -43,7 +54,9 @@ void SdkCaller::AttemptAfter(const std::shared_ptr<Pending>& call, Duration paus
 void SdkCaller::Attempt(const std::shared_ptr<Pending>& call) {
   using std::chrono::milliseconds;
   if (world_.simulation().now() >= call->deadline) return call->done({});
-  const int attempt = ++call->attempts;
+  // An HTTP library or a proxy sends the same attempt again.
+  const bool resends = call->attempts > 0 && call->MayBeResent() && random_.Chance(0.4);
+  const int attempt = resends ? call->attempts : ++call->attempts;
   const uint64_t percent = random_.Below(attempt == 1 ? 100 : 400);
   if (percent < 20) {  // The response is lost.
     return Send(*call, attempt,

@@ -1,6 +1,7 @@
 // SdkCaller makes DynamoDB calls as an AWS SDK does: it names each call, counts its attempts and
 // repeats it after an error. Beyond the faults of the world, it loses responses and requests, and
-// lets attempts overlap or arrive late. Not thread-safe.
+// lets attempts overlap or arrive late. Some calls send an attempt twice, and some count none. Not
+// thread-safe.
 #ifndef RINGLEADER_TESTS_SIMULATION_GATEWAYS_SDK_CALLER_H_
 #define RINGLEADER_TESTS_SIMULATION_GATEWAYS_SDK_CALLER_H_
 
@@ -22,7 +23,7 @@ class SdkCaller {
   // An error whose text contains `retried` is repeated like a throttling error.
   void Call(std::string operation, std::string body, GatewayClients::Done done,
             std::string retried = "");
-  // Sends one first attempt with this id.
+  // Sends one first attempt with this id, as an SDK whose ids may collide.
   void CallOnce(const std::string& operation, std::string body, uint64_t id,
                 GatewayClients::Done done);
   // Returns the number of late attempts that are not answered yet.

@@ -35,9 +35,9 @@ class KeyValueScenes {
     for (const auto scene :
          {&KeyValueScenes::LiveQueue, &KeyValueScenes::StoppedWaits, &KeyValueScenes::BrokenLock,
           &KeyValueScenes::RacingIncrements, &KeyValueScenes::LargePrefix,
-          &KeyValueScenes::ForgottenChanges, &KeyValueScenes::LaterTable,
-          &KeyValueScenes::DeadHolder, &KeyValueScenes::KeptKeys, &KeyValueScenes::LongQueue,
-          &KeyValueScenes::QueueWithDeadWaiters}) {
+          &KeyValueScenes::WholeEntries, &KeyValueScenes::ForgottenChanges,
+          &KeyValueScenes::LaterTable, &KeyValueScenes::DeadHolder, &KeyValueScenes::KeptKeys,
+          &KeyValueScenes::LongQueue, &KeyValueScenes::QueueWithDeadWaiters}) {
       if (world_.violation().empty()) (this->*scene)();
     }
   }
@@ -192,6 +192,28 @@ class KeyValueScenes {
     Expect(Eventually(seconds(30), [&] { return keys == 2; }),
            "last value: a watch has missed a write before a restart");
     AwaitCalm();
+  }
+
+  // The transaction changes the first and the last page while they are read.
+  void WholeEntries() {
+    if (!random_.Chance(0.3)) return;
+    for (const char* key : {"whole/b", "whole/c", "whole/d", "whole/e"})
+      Expect(buckets_[0].Put(key, std::string(390'000, 'v')).ok(), "a put has failed");
+    auto read = buckets_[1].EntriesAsync("whole/");
+    for (int round = 0; !read.is_ready(); ++round) {
+      const std::string value = absl::StrCat(round);
+      buckets_[0]
+          .NewTransaction()
+          .Put("whole/a", value)
+          .Put("whole/z", value)
+          .Commit()
+          .IgnoreError();
+    }
+    read.OnReady([this](absl::StatusOr<BucketEntries> entries) {
+      Expect(entries.ok() && entries->values["whole/a"] == entries->values["whole/z"],
+             "entries: they have failed, or hold half of a transaction");
+    });
+    Expect(buckets_[0].DeletePrefix("whole/").ok(), "a prefix is not deleted");
   }
 
   void AwaitCalm() {

@@ -73,7 +73,8 @@ void ServiceWorker::Ask(const char* method, Request request,
   if constexpr (requires { request.call(); }) {
     kv::v1::Call& call = *request.mutable_call();
     if (call.id().empty()) call.set_id(absl::StrCat(random_.Next()));
-    call.set_attempt(call.attempt() + 1);
+    // The retry policy of gRPC sends an attempt again unchanged, and a caller need not count.
+    if (random_.Chance(0.7)) call.set_attempt(call.attempt() + 1);
   }
   calls_.Call(servers_[random_.Below(servers_.size())],
               absl::StrCat(gateway::kKeyValuePrefix, method), request.SerializeAsString(),

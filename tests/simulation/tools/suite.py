@@ -90,6 +90,8 @@ def main():
     suite.run_twice("damage", first)
     suite.run("copies", first, first + (last - first) // 6)
     suite.run_twice("copies", first)
+    suite.run("clones", first, first + (last - first) // 6)
+    suite.run_twice("clones", first)
     suite.run("sick", first, first + (last - first) // 6)
     for layout in ("machines", "zones"):
         suite.run("sick", first, first + (last - first) // 12, "--layout", layout)

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/features.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {
@@ -34,14 +33,13 @@ Request Scan(data::v1::Consistency consistency) {
 
 // Sends requests of 150 bytes at once, each of which is refused with an item of 390 KB. Checks that
 // their answers fit the partition's memory, and sets how many were throttled instead.
-void FailWithLargeItems(uint32_t cluster_version, int count, int& throttled) {
+void FailWithLargeItems(int count, int& throttled) {
   PartitionWorld world(31, 1);
   world.CreatePartition(1);
   const std::string item =
       absl::StrCat(R"({"pk":"a","sk":1,"v":")", std::string(390'000, 'x'), R"("})");
   ASSERT_EQ(world.Call(PutRequest(item)).error(), data::v1::ERROR_NONE);
   const uint64_t leader = world.WaitForLeader();
-  world.node(leader).registry->SetClusterVersion(cluster_version);
   Request put = PutRequest(R"({"pk":"a","sk":1})");
   put.mutable_put()->mutable_expressions()->set_condition("attribute_not_exists(pk)");
   put.mutable_put()->set_return_item_on_condition_failure(true);
@@ -66,18 +64,11 @@ void FailWithLargeItems(uint32_t cluster_version, int count, int& throttled) {
   EXPECT_EQ(world.node(leader).admission->bytes(), 0u);
 }
 
-// Without receipts, all answers wait for one entry of the log.
-TEST(PartitionBoundsTest, AnswersThatWaitAreMemoryToo) {
-  int throttled = 0;
-  FailWithLargeItems(feature::kCallReceipts.version - 1, 1000, throttled);
-  EXPECT_GT(throttled, 0);
-}
-
 // The receipts' items fill the entries, so the later requests wait unevaluated.
 TEST(PartitionBoundsTest, AnswersWithReceiptsWaitTheirTurn) {
   int throttled = 0;
   const auto count = static_cast<int>(AdmissionOptions().partition_bytes_max / 390'000 * 2);
-  FailWithLargeItems(feature::kCallReceipts.version, count, throttled);
+  FailWithLargeItems(count, throttled);
   EXPECT_EQ(throttled, 0);
 }
 

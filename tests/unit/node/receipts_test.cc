@@ -5,7 +5,9 @@
 #include <string>
 
 #include "absl/strings/escaping.h"
+#include "client/protocol/call_attempts.h"
 #include "node/partition/state/effects.h"
+#include "node/partition/state/kept_items.h"
 #include "node/partition/state/receipts/call_receipts.h"
 #include "tests/unit/node/store_fixture.h"
 
@@ -109,7 +111,7 @@ TEST_F(ReceiptsTest, TheyLastFiveMinutesAndThenLeaveMemoryAndTheStore) {
   EXPECT_EQ(store_->Get(CallReceiptKey(ReceiptSeries::kItems, 601)).value_or(""), item);
 }
 
-TEST_F(ReceiptsTest, AfterARestartOnlyRetriesWaitForTheIndex) {
+TEST_F(ReceiptsTest, AfterARestartACallWaitsOnlyForTheSeriesThatItCanRepeat) {
   Reopen();
   Apply({{0, 0}, 2, false}, "retry");
   ApplyFirstAttempts(1, 60'000, "first");
@@ -127,6 +129,7 @@ TEST_F(ReceiptsTest, AtTheBoundOnMemoryTheOldestAreForgottenAndCounted) {
   Pass(Duration(0));
   EXPECT_EQ(totals_.receipts.total, 160);
   EXPECT_EQ(totals_.forgotten_receipts.value(), 40U);
+  EXPECT_GT(totals_.warns_until_ns, now_.boot.count());
   EXPECT_EQ(Retry(39), "new");
   EXPECT_EQ(Retry(40), "kept");
 }
@@ -139,6 +142,22 @@ TEST_F(ReceiptsTest, AWriteWhoseItemIsForgottenStillDoesNotApplyAgain) {
   EXPECT_EQ(totals_.forgotten_item_bytes.value(), 4000U);
   EXPECT_TRUE(Retry(1).starts_with("an earlier attempt was executed"));
   EXPECT_EQ(Retry(2), item);
+}
+
+TEST(CallToRecordTest, AConflictDoesNotBarACallerThatCountsNoAttempts) {
+  data::v1::Request write;
+  write.mutable_call()->set_attempt(client::kUncountedAttempt);
+  data::v1::Response outcome;
+  outcome.set_error(data::v1::ERROR_CONDITION_FAILED);
+  EXPECT_TRUE(CallToRecord(write, outcome).has_value());
+  outcome.set_error(data::v1::ERROR_TRANSACTION_CONFLICT);
+  EXPECT_FALSE(CallToRecord(write, outcome).has_value());
+  write.mutable_call()->set_attempt(2);
+  EXPECT_TRUE(CallToRecord(write, outcome).has_value());
+}
+
+TEST(KeptMarkFormatTest, GoldenBytes) {
+  EXPECT_EQ(absl::BytesToHexString(KeptItems::MarkOf("k")), "1f00000000000000036b");
 }
 
 TEST_F(ReceiptsTest, CallsThatAllHaveOneIdTakeBoundedMemory) {
