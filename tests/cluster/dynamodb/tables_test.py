@@ -99,5 +99,6 @@ class TableTest(GatewayTest):
             return sorted(item["id"]["S"] for item in self.cluster.call("Scan", TableName=table)["Items"])
         await_true(120, lambda: "past" not in names(), names)
         self.assertEqual(names(), ["future", "text"])
-        await_true(120, lambda: self.cluster.describe(table)["ItemCount"] == 2, lambda: self.cluster.describe(table))
+        await_true(120, lambda: self.cluster.describe(table).get("ItemCount") == 2,
+                   lambda: self.cluster.describe(table))
         self.assertGreater(self.cluster.describe(table)["TableSizeBytes"], 0)
