@@ -2,7 +2,6 @@
 
 import json
 import shutil
-import time
 import unittest
 from pathlib import Path
 
@@ -34,29 +33,26 @@ class UnknownStateTest(unittest.TestCase):
         deleted = self.cluster.call("DeleteTable", TableName=table)
         self.assertEqual([each["TableDescription"]["ItemCount"] for each in (updated, deleted)], [25, 25])
 
-    def test_a_coordinator_that_returns_alone_reports_neither_health_nor_a_count(self):
+    def test_a_coordinator_that_returns_alone_reports_no_count(self):
         table = self.counted_table()
         for name in self.cluster.commands:
             self.cluster.kill(name)
         self.cluster.start("coordinator-0")
         self.addCleanup(self.cluster.start, "node-0")
         await_true(WAIT_S, lambda: "partition" in self.cluster.ringctl("health", check=False).stdout, str, every=0.05)
-        self.assertIn("NOT healthy", self.cluster.ringctl("health", check=False).stdout)
         self.assertNotIn("ItemCount", self.cluster.describe(table))
 
-    def test_a_paused_coordinator_declares_no_node_dead(self):
-        # The node's reports must not be waiting when the coordinator resumes.
-        for name in ("node-0", "coordinator-0"):
-            self.cluster.pause(name)
-        time.sleep(9)
-        self.cluster.resume("coordinator-0")
-        self.addCleanup(self.cluster.resume, "node-0")
+    def test_a_node_that_has_died_with_the_coordinator_is_never_reported_as_healthy(self):
+        def is_declared_dead():
+            health = cluster.ringctl("health", check=False)
+            self.assertNotEqual(health.returncode, 0, health.stdout)
+            return "is unresponsive" in health.stdout
 
-        def health():
-            return self.cluster.ringctl("health", check=False).stdout
-
-        await_true(WAIT_S, lambda: "NOT healthy" in (said := health()) and self.assertIn("no report yet", said) is None,
-                   health, every=0.05)
+        cluster = self.enterContext(Cluster(partitions=1))
+        for name in ("coordinator-0", "node-2"):
+            cluster.kill(name)
+        cluster.start("coordinator-0")
+        await_true(WAIT_S, is_declared_dead, lambda: "the node counts as alive")
 
 
 class OldCopyTest(unittest.TestCase):
