@@ -28,6 +28,7 @@ constexpr auto kMethods = std::to_array<BackupMethod>({
     {"AcceptBackupLocation", AcceptBackupLocation, LocationUse::kRequired},
     {"UpdateContinuousBackups", UpdateContinuousBackups, LocationUse::kRequired},
     {"DescribeContinuousBackups", DescribeContinuousBackups, LocationUse::kOptional},
+    {"ReadItemHistory", ReadItemHistory, LocationUse::kRequired},
     {"RestoreTable", RestoreTable, LocationUse::kRequired},
     {"DescribeRestore", DescribeRestore, LocationUse::kNone},
     {"RestoreCluster", RestoreCluster, LocationUse::kRequired},

@@ -270,7 +270,7 @@ Future<absl::StatusOr<uint64_t>> BucketHandle::DeletePrefixAsync(absl::string_vi
   if (!prefix.empty()) return key_value::DeleteKeysOf(*this, List(prefix));
   return Future<absl::StatusOr<uint64_t>>::Ready(key_value::InBucket(
       *this,
-      key_value::InvalidForBucket("the prefix is empty; to delete all keys, delete the table")));
+      key_value::InvalidForBucket("the prefix is empty; `ringctl kv empty` deletes all keys")));
 }
 
 }  // namespace ringleader

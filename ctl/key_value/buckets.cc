@@ -156,8 +156,6 @@ absl::Status PrintEntries(Context& context, const BucketHandle& bucket,
   if (context.is_json()) return PrintNow(EntriesJson(entries, /*is_watched=*/false));
   for (const auto& [key, value] : entries.values)
     Print(absl::StrCat(OnOneLine(key), "\t", OnOneLine(value), "\n"));
-  if (bucket.is_ordered() && !entries.is_snapshot)
-    std::cerr << "ringctl: the entries exceed 1 MiB, so they were not read at one moment\n";
   return PrintNow("");
 }
 
@@ -259,8 +257,7 @@ CLI::App* BucketCommands::AddWithKey(const char* name, decltype(&PutKey) run,
 }
 
 void BucketCommands::AddWrites() {
-  Add("create", &CreateBucket,
-      "Create a bucket if it is missing, or turn on the expiry of a restored one");
+  Add("create", &CreateBucket, "Create a bucket if it is missing");
   CLI::App* put =
       AddWithKey("put", &PutKey, "Store a value. It creates the bucket if that is missing");
   arguments_->value_option = put->add_option("value", arguments_->value,

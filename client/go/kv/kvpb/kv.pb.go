@@ -45,7 +45,7 @@ const (
 type Call struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`            // random, such as a UUID; all attempts have the same request apart from `attempt`
-	Attempt       uint32                 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"` // optional: 1, 2, 3 and so on. A write that is known to be the first attempt costs less
+	Attempt       uint32                 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"` // optional: 1, 2, 3 and so on. A request that is sent again unchanged is the same attempt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -67,7 +67,7 @@ type KeyValueClient interface {
 	// Reads are linearizable.
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*Value, error)
 	BatchGet(ctx context.Context, in *BatchGetRequest, opts ...grpc.CallOption) (*BatchGetResponse, error)
-	// Returns one page of the keys that start with a prefix. In an ordered bucket, a page is sorted and is one state.
+	// Returns one page of a prefix. An ordered bucket sorts it, and with values all pages are one state, or it fails.
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
 	// Replaces a value and its lifetime.
 	Put(ctx context.Context, in *PutRequest, opts ...grpc.CallOption) (*Done, error)
@@ -335,7 +335,7 @@ type KeyValueServer interface {
 	// Reads are linearizable.
 	Get(context.Context, *GetRequest) (*Value, error)
 	BatchGet(context.Context, *BatchGetRequest) (*BatchGetResponse, error)
-	// Returns one page of the keys that start with a prefix. In an ordered bucket, a page is sorted and is one state.
+	// Returns one page of a prefix. An ordered bucket sorts it, and with values all pages are one state, or it fails.
 	List(context.Context, *ListRequest) (*ListResponse, error)
 	// Replaces a value and its lifetime.
 	Put(context.Context, *PutRequest) (*Done, error)
