@@ -76,8 +76,19 @@ def files(folder: str, only: str = "", without: str = "") -> list[str]:
     return [f"{name}_test" for name in only.split() or found if name not in without.split()]
 
 
+def has_depth(path: Path) -> bool:
+    return "@in_depth\n" in path.read_text()
+
+
 def scripts(folder: str, only: str = "", without: str = "") -> list[Command]:
-    return [[ONE, f"tests/{folder}/{module}.py"] for module in files(folder, only, without)]
+    """Returns a command for the main tests of each module. The suite `depth` has their other tests."""
+    paths = [f"tests/{folder}/{module}.py" for module in files(folder, only, without)]
+    return [[ONE, path, *["--part", "main"] * has_depth(ROOT / path)] for path in paths]
+
+
+def depth() -> list[Command]:
+    paths = sorted([*TESTS.glob("*/*_test.py"), *TESTS.glob("cluster/*/*_test.py")])
+    return [[ONE, str(path.relative_to(ROOT)), "--part", "depth"] for path in paths if has_depth(path)]
 
 
 def folder(name: str, description: str, needs: str = "", only: str = "", without: str = "",
@@ -102,13 +113,14 @@ LONG_SCENARIOS = "*ForAnHour"
 NEED_TCP_TIMES = ("*.ARequestKnowsItsWaitInTheSocket*", "*.ACallerThatWantsNoReplyIsServed*")
 # gRPC shares containers with our code but does not update their poisoning, and it keeps memory until the exit.
 BESIDE_GRPC = "env ASAN_OPTIONS=allow_user_poisoning=0:detect_leaks=0"
+SDK_CACHE_DEPTH = "conformance frameworks go_portability other_clients services"
 STORAGE_FAULTS = [["build/bin/storage-faults", "--random", "120", "--aimed", "160"],
                   # A bad block was sent to a peer in a snapshot, and back, for ever.
                   ["build/bin/storage-faults", "--first", "101026", "--random", "1", "--aimed", "0"]]
 FULL, ALL = Tier.FULL, Tier.ALL
 # The groups of `--all`. Each is meant to end within an hour on two cores.
 GROUPS = ["sanitizers", "sanitized-servers", "sanitized-soak", "threads", "fuzz", "clang", "mutants", "soak", "faults",
-          "clients", "compose", "deployment", "arm-unit", "arm", "systems"]
+          "depth", "clients", "compose", "deployment", "arm-unit", "arm", "systems"]
 
 SUITES = [
     Suite("unit-first", "The unit tests of the Raft log and of the client's cache", [], 20, units=Units("first")),
@@ -124,16 +136,17 @@ SUITES = [
 
     folder("core", "Kills, restarts, fleets of caching clients, and the harness", without="limits sanitized smoke"),
     folder("tables", "ringctl's tables, imports and exports"),
+    folder("repairs", "Counts, bulk changes, copies and the history of an item", reads_whole_tree=True),
     folder("faults", "Faults under checked load, copies of a cluster, and the runbooks of recovery"),
     folder("scaling", "Moves, splits, and changes of the replicas and coordinators", without="growth scaling volume"),
     folder("compat", "The data of earlier releases, and rolling upgrades"),
     folder("dynamodb", "The DynamoDB API through the SDKs and the AWS command line"),
     folder("redis", "The Redis port against real Redis servers, through libraries, and while nodes die",
            "redis haproxy"),
-    folder("key_value", "Buckets, watches and locks in ringctl and in each language", "packaging go java haproxy",
-           reads_whole_tree=True),
+    folder("key_value", "Buckets, watches and locks in ringctl and in each language",
+           "git packaging go java haproxy", reads_whole_tree=True),
     folder("sdk_cache", "The cache of the SDKs for Python, JavaScript, Go and Java", "git packaging go java prometheus",
-           without="services other_clients go_portability", reads_whole_tree=True),
+           without=SDK_CACHE_DEPTH, reads_whole_tree=True),
     folder("throttling", "Each path of the DynamoDB API reports a throttled step at once", only="paths"),
     folder("access", "Authentication, policies, MFA and the audit trail, on every path"),
     folder("standalone", "`ringleader start`, and tables from templates"),
@@ -168,11 +181,14 @@ SUITES = [
           waits=True, reads_whole_tree=True),
     # The kernel may give all containers together the share of one thread, which starves a cluster beside other tests.
     Suite("compose", "The README and the tutorial with compose, and the image",
-          scripts("compose", "compose entrance image"), 900, "examples sdks packaging docker haproxy", FULL,
+          scripts("compose", "entrance image"), 300, "examples sdks packaging docker haproxy", FULL,
           waits=True, exclusive=True, alone=True, seconds_max=3000),
 
-    Suite("sdk_cache-depth", "Services with OpenTelemetry, the other clients of Go and Java, and other systems",
-          scripts("cluster/sdk_cache", "services other_clients go_portability"), 1200, "sdks go java prometheus", ALL,
+    Suite("depth", "The long tests and the variants in CI's modules, which are marked with @in_depth",
+          depth(), 3000, "examples sdks git packaging go java redis haproxy prometheus network", ALL,
+          waits=True, reads_whole_tree=True, group="depth"),
+    Suite("sdk_cache-depth", "Older SDKs, frameworks, services, the other clients of Go and Java, and other systems",
+          scripts("cluster/sdk_cache", SDK_CACHE_DEPTH), 1500, "sdks git packaging go java prometheus", ALL,
           waits=True, seconds_max=3000, group="clients"),
     Suite("retries", "The current SDKs under throttling, and redis-py and Jedis during an outage",
           scripts("cluster/throttling", without="paths"), 300, "sdks go java", ALL, waits=True, group="clients"),
@@ -212,11 +228,11 @@ SUITES = [
           units=Units("core", without="first")),
     Suite("worlds", "Whole clusters in virtual time, under seeded faults: three seeds of each world",
           [seeds("worlds", 1, 3)], 40),
-    Suite("simulation", "More seeds, those that once found a fault, and their repeatability", [seeds("suite", 1, 134)],
-          400, tier=FULL),
-    Suite("clocks-short", "Clocks beyond their bound, where the checker must find a stale read",
-          [seeds("clocks", 1, 20)], 100, tier=FULL),
-    Suite("clocks", "The same with more seeds", [seeds("clocks", 1, 60)], 300, tier=ALL, group="soak"),
+    Suite("simulation", "The seeds that once found a fault, the layouts of machines, and repeatability",
+          [seeds("suite", 4, 4)], 150, tier=FULL),
+    Suite("seeds", "More seeds of each world", [seeds("suite", 1, 134)], 400, tier=ALL, group="soak"),
+    Suite("clocks", "Clocks beyond their bound, where the checker must find a stale read", [seeds("clocks", 1, 60)],
+          300, tier=ALL, group="soak"),
     Suite("unit", "The remaining unit tests", [], 100, tier=FULL, units=Units(without="core")),
     Suite("long-scenarios", "Unit tests that simulate an hour of load",
           [[SCENARIOS, f"--gtest_filter={LONG_SCENARIOS}"]], 300, tier=ALL, group="soak"),
@@ -236,8 +252,8 @@ SUITES = [
     Suite("compose-month", "A month of a compose cluster with its alerts, and the volumes of an earlier release",
           scripts("compose", "month earlier_release"), 1200, "examples sdks packaging docker", ALL, targets="all",
           waits=True, exclusive=True, alone=True, seconds_max=3000, group="deployment"),
-    Suite("compose-changes", "Typos, growth and upgrades under load; an including application; three hosts",
-          scripts("compose", "no_outage include hosts"), 2400, "examples sdks packaging docker haproxy", ALL,
+    Suite("compose-changes", "Growth, upgrades and security under load; an including application; three hosts",
+          scripts("compose", "compose no_outage include hosts"), 3000, "examples sdks packaging docker haproxy", ALL,
           targets="all", waits=True, exclusive=True, alone=True, seconds_max=3000, group="compose"),
     Suite("compose-key-value", "An application's buckets, watches and locks on the secured compose cluster",
           scripts("compose", "key_value"), 400, "examples sdks packaging docker", ALL, targets="all", waits=True,

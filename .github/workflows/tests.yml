@@ -32,6 +32,7 @@ jobs:
           - --group mutants
           - --group soak
           - --group faults
+          - --group depth
           - --group clients
           - --group compose
           - --group deployment

@@ -85,6 +85,12 @@ def unless_sanitized(test):
     return None if BIN.endswith(("/build-asan/bin", "/build-tsan/bin")) else test
 
 
+def in_depth(test):
+    """Marks a test or a class that only `tests/run --all` runs, because it is long or varies a main test."""
+    test.is_in_depth = True
+    return test
+
+
 def launcher_of_tests() -> list[str]:
     """Returns the words with which a command of the tests gets the programs that this one uses."""
     if sanitizer := re.search(r"/build-(asan|tsan)/bin$", BIN):
