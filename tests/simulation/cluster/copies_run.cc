@@ -155,9 +155,15 @@ class CopiesRun {
 
   absl::Status PauseCoordinator() {
     if (world_.options().coordinators > 1) return absl::OkStatus();
+    // Reports that wait for the coordinator would hide the silence, so the nodes pause too.
+    const std::vector<HostId> nodes = world_.Hosts(MachineKind::kNode);
+    for (const HostId host : nodes) world_.Pause(host);
+    Idle(0, 1);
     world_.Pause(1);
     Idle(9, 20);
     world_.Resume(1);
+    simulation_.RunFor(std::chrono::milliseconds(500));
+    for (const HostId host : nodes) world_.Resume(host);
     for (int look = 0; look < 100; ++look) {
       simulation_.RunFor(std::chrono::milliseconds(20));
       const auto& metadata = world_.machine(1).coordinator->store().metadata();
