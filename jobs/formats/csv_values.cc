@@ -51,13 +51,12 @@ absl::StatusOr<AttributeValue> ValueOfCell(const std::string& cell, AttributeTyp
     return AttributeValue::Bool(flag);
   if (type == AttributeType::kNull && absl::EqualsIgnoreCase(trimmed, "true"))
     return AttributeValue::Null();
+  absl::StatusOr<model::Item> holder = model::ItemFromPlainJson(absl::StrCat("{\"v\":", cell, "}"));
   // AWS's console has written sets as { "x", "y" }.
   absl::string_view elements = trimmed;
-  const bool has_braces = type >= AttributeType::kStringSet &&
-                          absl::ConsumePrefix(&elements, "{") &&
-                          absl::ConsumeSuffix(&elements, "}");
-  const absl::StatusOr<model::Item> holder = model::ItemFromPlainJson(
-      absl::StrCat("{\"v\":", has_braces ? absl::StrCat("[", elements, "]") : cell, "}"));
+  if (!holder.ok() && type >= AttributeType::kStringSet && absl::ConsumePrefix(&elements, "{") &&
+      absl::ConsumeSuffix(&elements, "}"))
+    holder = model::ItemFromPlainJson(absl::StrCat("{\"v\":[", elements, "]}"));
   if (holder.ok() && holder->size() == 1) {
     const AttributeValue& value = holder->begin()->value;
     if (value.type() == type) return value;
