@@ -1,6 +1,7 @@
 #include "coordinator/health/usage.h"
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -17,11 +18,14 @@ void AddLoad(const v1::Load& more, v1::Load* sum) {
   sum->set_writes(sum->writes() + more.writes());
 }
 
-void CollectSizeAndLoad(const std::string& kind, const MetricLabels& labels, uint64_t bytes,
-                        const v1::Load& load, MetricSink& sink) {
+// An unknown size has no series.
+void CollectSizeAndLoad(const std::string& kind, const MetricLabels& labels,
+                        std::optional<uint64_t> bytes, const v1::Load& load, MetricSink& sink) {
   const std::string prefix = absl::StrCat("ringleader_cluster_", kind);
-  sink.Gauge(prefix + "_bytes", absl::StrCat("The approximate size of each ", kind, "."),
-             static_cast<double>(bytes), labels);
+  if (bytes.has_value()) {
+    sink.Gauge(prefix + "_bytes", absl::StrCat("The approximate size of each ", kind, "."),
+               static_cast<double>(*bytes), labels);
+  }
   sink.Gauge(prefix + "_reads_per_second", absl::StrCat("Recent reads of each ", kind, "."),
              load.reads(), labels);
   sink.Gauge(prefix + "_writes_per_second", absl::StrCat("Recent writes of each ", kind, "."),
@@ -138,9 +142,13 @@ void CollectUsage(const v1::StatusResponse& status, MetricSink& sink) {
   }
   for (const v1::TableUsage& table : status.tables()) {
     const MetricLabels labels = {{"table", table.name()}};
-    CollectSizeAndLoad("table", labels, table.bytes(), table.load(), sink);
-    sink.Gauge("ringleader_cluster_table_items", "The approximate number of items in each table.",
-               static_cast<double>(table.items()), labels);
+    const bool is_counted = table.counted_ms() != 0;
+    CollectSizeAndLoad("table", labels, is_counted ? std::optional(table.bytes()) : std::nullopt,
+                       table.load(), sink);
+    if (is_counted) {
+      sink.Gauge("ringleader_cluster_table_items", "The approximate number of items in each table.",
+                 static_cast<double>(table.items()), labels);
+    }
     sink.Gauge("ringleader_cluster_table_throttled_per_second",
                "Recent requests for each table that were refused for overload or capacity.",
                table.throttled(), labels);

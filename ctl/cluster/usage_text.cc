@@ -97,7 +97,9 @@ std::string UsageText(const coordinator::v1::StatusResponse& status) {
   }
   Table tables({"table", "items", "size", "reads/s", "writes/s", "throttled/s", "counted"});
   for (const coordinator::v1::TableUsage& table : status.tables()) {
-    tables.Add({table.name(), absl::StrCat(table.items()), SizeText(table.bytes()),
+    const bool is_counted = table.counted_ms() != 0;
+    tables.Add({table.name(), is_counted ? absl::StrCat(table.items()) : "-",
+                is_counted ? SizeText(table.bytes()) : "-",
                 RateText(table.load().reads()), RateText(table.load().writes()),
                 RateText(table.throttled()), CountAgeText(table.counted_ms())});
   }

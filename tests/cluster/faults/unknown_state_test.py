@@ -41,6 +41,8 @@ class UnknownStateTest(unittest.TestCase):
         self.addCleanup(self.cluster.start, "node-0")
         await_true(WAIT_S, lambda: "partition" in self.cluster.ringctl("health", check=False).stdout, str, every=0.05)
         self.assertNotIn("ItemCount", self.cluster.describe(table))
+        self.assertRegex(self.cluster.ringctl("status", check=False).stdout, rf"(?m)^{table} +- +- ")
+        self.assertNotIn("ringleader_cluster_table_items{", self.cluster.page("coordinator-0", "/metrics")[1])
 
     def test_a_node_that_has_died_with_the_coordinator_is_never_reported_as_healthy(self):
         def is_declared_dead():
@@ -70,6 +72,7 @@ class OldCopyTest(unittest.TestCase):
             cluster.start(name)
         cluster.await_health(WAIT_S)
         cluster.ringctl("put", "things", json.dumps({"id": "new"}))
+
         def copy():
             return [path.read_bytes() for path in sorted(Path(cluster.directory, "node-2").glob("metadata-c*"))]
 
