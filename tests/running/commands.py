@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 import threading
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -43,7 +44,7 @@ class Counts:
 class Ended:
     """The outcome of one command."""
     exit_code: int
-    output: str
+    output: str  # empty if it was shown
     processor_seconds: float = 0  # with those of the descendants that were waited for, so without containers
 
 
@@ -73,14 +74,15 @@ class Launcher:
         """Interrupts the running commands, and makes every later one end at once."""
         self.stopped.set()
 
-    def run(self, words: list[str], seconds_max: int, niceness: int = 0, shows_output: bool = False) -> Ended:
-        """Runs a command to its end. The outcome has no output if that is shown."""
+    def run(self, words: list[str], seconds_max: int, niceness: int = 0, shows_output: bool = False,
+            is_starved: Callable[[], bool] = lambda: False) -> Ended:
+        """Runs a command to its end. Its time counts from when it was last starved."""
         # A pipe would stay open for as long as a forgotten server of the command lives.
         with tempfile.TemporaryFile() as output:
             process = subprocess.Popen(["nice", "-n", str(niceness), *words], cwd=self.root, process_group=0,
                                        env=os.environ | SANITIZER_OPTIONS, stdin=subprocess.DEVNULL,
                                        stdout=None if shows_output else output, stderr=subprocess.STDOUT)
-            processor_seconds = self.await_end(process, seconds_max)
+            processor_seconds = self.await_end(process, seconds_max, is_starved)
             if processor_seconds is None:
                 self.interrupt(process)
             output.seek(0)
@@ -89,10 +91,13 @@ class Launcher:
             return Ended(124, f"{text}\nstopped after {seconds_max} s\n")
         return Ended(process.returncode, text, processor_seconds)
 
-    def await_end(self, process: subprocess.Popen[bytes], seconds_max: int) -> float | None:
+    def await_end(self, process: subprocess.Popen[bytes], seconds_max: int,
+                  is_starved: Callable[[], bool]) -> float | None:
         """Returns the processor time of the process, or None if it has not ended."""
         deadline = time.monotonic() + seconds_max
         while time.monotonic() < deadline and not self.stopped.wait(0.1):
+            if is_starved():
+                deadline = time.monotonic() + seconds_max
             pid, status, usage = os.wait4(process.pid, os.WNOHANG)
             if pid:
                 process.returncode = os.waitstatus_to_exitcode(status)

@@ -135,13 +135,17 @@ class Schedule:
                 self.changed.wait(1)
         return None
 
+    def has_real_processes(self) -> bool:
+        """Returns whether jobs run that can take nearly all processor time from the other lane."""
+        return any(job.suite.waits and job.started is not None and job.seconds is None for job in self.jobs)
+
     def work(self, waits: bool) -> None:
         while job := self.take(waits):
             started = time.monotonic()
             ended = Ended(1, "Error: its programs were not built\n")
             if all(self.is_built[target] for target in job.targets):
-                # A command that yields the processor needs more time.
-                ended = self.launcher.run(job.words, job.suite.seconds_max * (1 if waits else 2), 0 if waits else IDLE)
+                ended = self.launcher.run(job.words, job.suite.seconds_max, 0 if waits else IDLE,
+                                          is_starved=lambda: not waits and self.has_real_processes())
             with self.changed:
                 self.changed.notify_all()
                 if ended.exit_code != 0 and self.launcher.stopped.is_set():
