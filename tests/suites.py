@@ -77,7 +77,7 @@ def files(folder: str, only: str = "", without: str = "") -> list[str]:
 
 
 def has_depth(path: Path) -> bool:
-    return "@in_depth\n" in path.read_text()
+    return bool(re.search(r"\bin_depth\b", path.read_text()))
 
 
 def scripts(folder: str, only: str = "", without: str = "") -> list[Command]:
@@ -138,7 +138,7 @@ SUITES = [
     folder("tables", "ringctl's tables, imports and exports"),
     folder("repairs", "Counts, bulk changes, copies and the history of an item", reads_whole_tree=True),
     folder("faults", "Faults under checked load, copies of a cluster, and the runbooks of recovery"),
-    folder("scaling", "Moves, splits, and changes of the replicas and coordinators", without="growth scaling volume"),
+    folder("scaling", "Splits, and changes of the replicas and coordinators", without="growth moves scaling volume"),
     folder("compat", "The data of earlier releases, and rolling upgrades"),
     folder("dynamodb", "The DynamoDB API through the SDKs and the AWS command line"),
     folder("redis", "The Redis port against real Redis servers, through libraries, and while nodes die",
@@ -193,7 +193,7 @@ SUITES = [
     Suite("retries", "The current SDKs under throttling, and redis-py and Jedis during an outage",
           scripts("cluster/throttling", without="paths"), 300, "sdks go java", ALL, waits=True, group="clients"),
     Suite("cluster-load", "Real processes with much data, growth, bad input and full disks",
-          [*scripts("cluster/scaling", "volume scaling"), *scripts("cluster/core", "limits")], 400, "sdks", ALL,
+          [*scripts("cluster/scaling", "moves scaling volume"), *scripts("cluster/core", "limits")], 400, "sdks", ALL,
           waits=True, group="faults"),
     Suite("growth", "A default cluster splits for each of its reasons, and for no other",
           scripts("cluster/scaling", "growth"), 300, "sdks", ALL, waits=True, alone=True, group="faults"),
@@ -242,7 +242,8 @@ SUITES = [
     Suite("large", "100 simulated nodes and 50 gateways lose a zone",
           [["build/bin/ring-sim", "--world", "large", "--seed", "1"]], 600, tier=ALL, seconds_max=1800, group="soak"),
     Suite("storage", "One bad block on one of three disks", STORAGE_FAULTS, 30, tier=FULL),
-    Suite("model", "Every state of the cache protocol, within bounds", [["build/bin/lease-check"]], 60, tier=FULL),
+    Suite("model", "Every state of the cache protocol, within bounds", [["build/bin/lease-check"]], 60, tier=ALL,
+          group="soak"),
 
     # deploy/up builds too, so no other target of that folder may follow `all`.
     Suite("up", "deploy/up and deploy/down", [["tests/compose/up_test.sh"]], 100, "sdks network", FULL, targets="all",

@@ -66,11 +66,13 @@ def free_port():
 
 def await_true(seconds, is_so, explain, every=0.3):
     """Until is_so() holds; explain() says what is there instead when the time is over."""
-    deadline = time.monotonic() + seconds
+    began = time.monotonic()
+    deadline = began + seconds
     while not is_so():
         if time.monotonic() > deadline:
             raise AssertionError(f"not within {seconds} s: {explain()}")
-        time.sleep(every)
+        # Most conditions start a process, so a long wait looks less often.
+        time.sleep(max(every, min((time.monotonic() - began) / 10, 2)))
 
 
 def is_even(counts, nodes, total):
@@ -103,9 +105,11 @@ class SharedCluster:
 
     def __init__(self, create: Callable[[], "Cluster"]) -> None:
         self.started = functools.cache(lambda: SHARED.enter_context(create()))
+        self.lock = threading.Lock()  # The first uses may come from several threads.
 
     def __get__(self, *_: object) -> Any:
-        return self.started()
+        with self.lock:
+            return self.started()
 
 
 def require_preloaded_libraries(words: list[str]) -> None:

@@ -1,4 +1,4 @@
-"""Installs the packages that tests need from npm, PyPI and conda-forge."""
+"""Installs the packages that tests need from npm, PyPI and conda-forge, and makes our own."""
 
 import fcntl
 import filecmp
@@ -7,10 +7,12 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import BIN
+from cluster import BIN, ROOT, SHARED
+from running.confinement import MARKER
 
 
 def install_packages(folder: str) -> None:
@@ -52,3 +54,16 @@ def conda_package(package: str, *options: str) -> str:
                        check=True, timeout=900)
         open(f"{prefix}/installed", "w").close()
     return prefix
+
+
+def released_files(part: str) -> Path:
+    """Returns a folder with one part of deploy/release, which the modules of a run share, or RING_TEST_DIST."""
+    if "RING_TEST_DIST" in os.environ:
+        return Path(os.environ["RING_TEST_DIST"])
+    folder = Path(os.environ.get(MARKER) or SHARED.enter_context(tempfile.TemporaryDirectory()), f"released-{part}")
+    with open(f"{folder}.lock", "w") as guard:
+        fcntl.flock(guard, fcntl.LOCK_EX)
+        if not (folder / "SHA256SUMS").exists():
+            subprocess.run([sys.executable, f"{ROOT}/deploy/release", "--built", f"{BIN}/..", "--fast", "--output",
+                            folder, part], check=True, timeout=1400)
+    return folder

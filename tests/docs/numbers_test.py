@@ -81,7 +81,7 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
     "key-value.md": [
         ("any bytes up to {}", "client/include/ringleader/bucket.h kValueBytesMax"),
         ("Longest key | {} bytes | {}", *BUCKET_KEYS),
-        ("prefix has less than {}", "node/execution/reads.h kPageBytesMax"),
+        ("or fails. It refuses more than {}", "client/key_value/bucket_prefixes.cc kEntriesBytesMax"),
         ("refuses more than {}", "client/key_value/bucket_prefixes.cc kEntriesBytesMax"),
         ("repeated read of up to {}", "client/protocol/cache_frames.h kCachedPageBytesMax"),
         ("deletes each {} keys", "client/key_value/bucket_items.h kTransactionKeysMax"),

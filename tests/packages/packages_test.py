@@ -7,6 +7,7 @@ import unittest
 from pathlib import Path
 
 from clean_root import CleanRoot
+from cluster import in_depth
 from readme_test import example
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -72,6 +73,7 @@ class PackagesTest(unittest.TestCase):
         self.assertIn("Sinnerman", subprocess.check_output([*self.root.in_network, "bash", "-e", "-c", aws],
                                                            env=environment, text=True, timeout=300))
 
+    @in_depth
     def test_4_the_program_of_the_readme_builds_with_cmake_and_pkg_config(self) -> None:
         self.root.install("/debs/libringleader-dev_*.deb g++ cmake make pkg-config")
         body = re.findall(r"^```cpp\n(.*?)^```", (ROOT / "README.md").read_text(encoding="utf-8"), re.M | re.S)[0]

@@ -18,7 +18,7 @@ from pathlib import Path
 import redis
 from glibc_root import GlibcRoot
 from links_test import links
-from suite import install_packages
+from suite import install_packages, released_files
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -53,10 +53,7 @@ class ProjectTest(unittest.TestCase):
         page = (ROOT / "docs/local.md").read_text()
         for name, text in re.findall(r"^```\w+\n(?://|#) (\S+)\n(.*?)^```", page, re.M | re.S):
             (cls.folder / name).write_text(text)
-        dist = Path(os.environ.get("RING_TEST_DIST", scratch / "dist"))
-        if "RING_TEST_DIST" not in os.environ:
-            cls.call(sys.executable, ROOT / "deploy/release", "--built", ROOT / "build", "--fast", "--output", dist,
-                     part)
+        dist = released_files(part)
         subprocess.run(["sha256sum", "--check", "--quiet", "SHA256SUMS"], cwd=dist, check=True)
         return next(dist.glob(pattern))
 

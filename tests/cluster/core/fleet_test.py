@@ -4,7 +4,7 @@ import json
 import time
 import unittest
 
-from cluster import Cluster, await_true
+from cluster import Cluster, await_true, in_depth
 from fleet import WAIT_S, Fleet
 
 
@@ -49,6 +49,7 @@ class FleetTest(unittest.TestCase):
         self.cluster.kill("node-0")
         self.assertNotEqual(self.cluster.ringctl("cache", "block", "shop", check=False).returncode, 0)
 
+    @in_depth
     def test_a_fleet_that_has_lost_all_its_leases_at_once_regains_its_hits(self):
         fleet = self.start()
         members = [fleet.add("reader", 50, keys=1, clients=50) for _ in range(4)]

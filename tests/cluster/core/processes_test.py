@@ -8,7 +8,7 @@ import threading
 import time
 import unittest
 
-from cluster import BIN, Cluster, await_true
+from cluster import BIN, Cluster, await_true, in_depth
 
 
 def items(count):
@@ -112,6 +112,7 @@ class ProcessesTest(unittest.TestCase):
             forked = subprocess.run([f"{BIN}/forked-client", cluster.coordinators, "things"], capture_output=True, text=True, timeout=120)
             self.assertEqual((forked.returncode, forked.stderr), (0, ""))
 
+    @in_depth
     def test_a_coordinator_that_starts_often_keeps_a_short_log(self):
         starts = 14
         with Cluster(nodes=1, replicas=1, partitions=4) as cluster:

@@ -13,6 +13,7 @@ from boto3.dynamodb.conditions import Key
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
+from cluster import in_depth
 from endpoint import HERE, ApiError, GatewayCluster, await_true, index, strings, target
 
 
@@ -61,6 +62,7 @@ class FaultTest(unittest.TestCase):
             cluster.start(node)
             cluster.await_health(180)
 
+    @in_depth
     def test_acknowledged_writes_survive_the_loss_of_each_node(self) -> None:
         with GatewayCluster(coordinators=1) as cluster, concurrent.futures.ThreadPoolExecutor(4) as pool:
             table = cluster.create_table("pk", "sk", GlobalSecondaryIndexes=[index("by-team", "team", "sk")])

@@ -11,6 +11,7 @@ import unittest
 from botocore.exceptions import ClientError
 
 from backups_test import await_backup, items_of
+from cluster import in_depth
 from endpoint import GatewayCluster, await_true, definitions, index, key_schema, strings
 from sdk import await_stream, client, shard_records, streaming
 from throttled_cluster import ThrottledCluster
@@ -96,6 +97,7 @@ class ThroughputTest(unittest.TestCase):
                              ["None", reason], raised.exception)
             db.put_item(TableName=unlimited, Item=free, ConditionExpression="attribute_not_exists(id)")
 
+    @in_depth
     def test_a_transaction_within_the_limit_passes_in_any_number_of_partitions(self) -> None:
         cluster = GatewayCluster(coordinators=1)
         cluster.commands["coordinator-0"].append("--enforce-throughput")
@@ -111,6 +113,7 @@ class ThroughputTest(unittest.TestCase):
                                                               for key in keys])
                 self.assertEqual([each["Item"] for each in answer["Responses"]], keys)
 
+    @in_depth
     def test_refused_transactions_do_not_use_up_the_capacity(self) -> None:
         """Each costs 200 units, so one in two seconds may pass."""
         cluster = GatewayCluster(coordinators=1)

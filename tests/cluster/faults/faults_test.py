@@ -9,11 +9,12 @@ import signal
 import time
 import unittest
 
-from cluster import Cluster, await_true
+from cluster import Cluster, await_true, in_depth
 from history import History, SharedHistory
 
 
 class FaultsTest(unittest.TestCase):
+    @in_depth
     def test_kills_and_pauses_of_nodes_and_of_the_metadata_leader(self):
         with Cluster(nodes=3, coordinators=3) as cluster, History(cluster) as history:
             for name in ("node-0", "node-1", "node-2"):
@@ -40,6 +41,7 @@ class FaultsTest(unittest.TestCase):
             cluster.await_health(60)
             print(history.stop())
 
+    @in_depth
     def test_no_read_from_memory_is_stale_when_holders_and_leaders_die_or_stand_still(self):
         with Cluster(nodes=3, coordinators=1) as cluster, SharedHistory(cluster) as shared:
             shared.add("--caching", "6", "--reads-percent", "90", "--operations-min", "1000")

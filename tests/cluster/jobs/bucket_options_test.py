@@ -92,8 +92,9 @@ class BucketOptionsTest(SmallClusterTest):
 
     def test_a_new_leader_does_not_download_a_verified_backup_again(self) -> None:
         def downloads():
-            matches = [re.match(f"GET /{BUCKET}/backups/([^/]+)/(?!manifest)", each) for each in list(self.s3.requests)]
-            return [match[1] for match in matches if match]
+            """Leaves out the first read of each file, by which its writer checks it."""
+            requests = [each for each in list(self.s3.requests) if re.match(f"GET /{BUCKET}/backups/[^/]+/items", each)]
+            return [each.split("/")[3] for place, each in enumerate(requests) if each in requests[:place]]
 
         def back_up():
             self.cluster.ringctl("backup", "create", table)

@@ -31,7 +31,8 @@ SOURCES = Path(ROOT, "tests/cluster/key_value")
 @functools.cache
 def prepare_workers() -> dict[str, list[str]]:
     """Returns the command of each language. The first call needs the package registries."""
-    go("build", "-o", OUTPUT / "key-value-worker", folder=SOURCES / "go")
+    # The other tests of Go also use the race detector, so they share the compiled libraries.
+    go("build", "-race", "-o", OUTPUT / "key-value-worker", folder=SOURCES / "go")
     path = f"{ROOT}/client/python:{install_requirements(SOURCES / 'python-client.txt')}"
     return {"C++": [WORKER, "run"], "Go": [str(OUTPUT / "key-value-worker")],
             "JavaScript": ["node", str(SOURCES / "javascript/worker.mjs")],

@@ -9,6 +9,7 @@ import random
 import re
 from typing import Any
 
+from cluster import in_depth
 from redis_cluster import RedisTest, Reply, Wire, redis_7_4, reference_server
 
 # A word in angle brackets is drawn from CHOICES, and a group in square brackets is optional.
@@ -234,6 +235,7 @@ class DifferentialTest(RedisTest):
     def test_collections_with_several_levels_of_pages(self) -> None:
         self.compare(3, TEMPLATES + 4 * BULK_TEMPLATES, is_large=True, rounds=60)
 
+    @in_depth
     def test_expiring_fields(self) -> None:
         self.compare(2, FIELD_TEMPLATES, rounds=100)
         self.compare(3, FIELD_TEMPLATES + 2 * BULK_FIELD_TEMPLATES, is_large=True, rounds=30)

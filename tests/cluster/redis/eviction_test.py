@@ -4,6 +4,7 @@ import time
 from typing import Any
 
 import redis  # type: ignore[import]
+from cluster import in_depth
 from redis_cluster import RedisTest, await_true
 
 
@@ -66,6 +67,7 @@ class EvictionTest(RedisTest):
                          {"maxmemory": str(290 << 10), "maxmemory-policy": "noeviction"})
         self.assertRaisesRegex(redis.ResponseError, "allkeys-lru", client.config_set, "maxmemory-policy", "allkeys-ttl")
 
+    @in_depth
     def test_the_other_policies_choose_their_keys(self) -> None:
         for policy in ("volatile-ttl", "volatile-lfu", "allkeys-lfu", "volatile-random", "allkeys-random"):
             with self.subTest(policy):

@@ -3,6 +3,7 @@
 import time
 
 from cache_aside import CacheAside, ZipfKeys, info, stored, value_bytes
+from cluster import in_depth
 from redis_cluster import RedisCluster, RedisTest, await_true, encode
 
 LIMIT = 2 << 20
@@ -45,6 +46,7 @@ class FullCacheTest(RedisTest):
         await_true(120, lambda: info(self.cache, "stats", "expired_keys") == 500, self.client().info)
         self.assertEqual(len(self.client().keys("session:*")), 500)
 
+    @in_depth
     def test_2_values_that_outgrow_their_commands_keep_the_limit(self) -> None:
         limit = 20 << 20
         self.cache.call("CONFIG", "SET", "maxmemory", limit)
@@ -62,6 +64,7 @@ class FullCacheTest(RedisTest):
             if all(each["duration"] < 2e6 for each in self.client().slowlog_get(128)):
                 self.assertTrue(limit * 0.9 < largest < limit * 1.09, (command, largest / limit))
 
+    @in_depth
     def test_3_hashes_level_off_after_a_split_and_the_death_of_a_node(self) -> None:
         self.fill("large", 3)
         await_true(120, lambda: stored(self.cluster.ringctl) < 1.15 * LIMIT, lambda: "unused pages stay")

@@ -5,6 +5,7 @@ import random
 import time
 from typing import Any
 
+from cluster import in_depth
 from redis_cluster import RedisCluster, RedisTest, Wire, await_true, redis_7_4, reference_server
 
 
@@ -28,6 +29,7 @@ class LargeKeysTest(RedisTest):
         expire_at(ends_s)
         time.sleep(max(0.0, ends_s - time.time()))
 
+    @in_depth
     def test_a_hash_stays_usable_when_thousands_of_its_fields_expire(self) -> None:
         client, other = self.client(), self.client(1)
         for at in range(0, 42_000, 2000):
@@ -41,6 +43,7 @@ class LargeKeysTest(RedisTest):
         for names in (client.hrandfield("wide", 20), client.hscan("wide", count=50)[1]):
             self.assertLessEqual({int(name) for name in names if int(name) % 5 == 0}, {41_980, 41_985})
 
+    @in_depth
     def test_a_hash_is_listed_although_its_expired_fields_exceed_a_transaction(self) -> None:
         client, other = self.client(), self.client(1)  # pages in a gateway's cache count for no limit
         client.hset("faded", "kept", 1)
@@ -51,6 +54,7 @@ class LargeKeysTest(RedisTest):
         self.assertEqual(client.hgetall("faded"), {b"kept": b"1"})
         self.assertLess(client.memory_usage("faded"), 100)
 
+    @in_depth
     def test_a_bitmap_of_512_mib_stores_only_what_was_set(self) -> None:
         client = self.client()
         self.assertEqual([client.setbit("bloom", offset, 1) for offset in (2**32 - 1, 7, 2**31, 7)], [0, 0, 0, 1])
@@ -90,6 +94,7 @@ class LargeKeysTest(RedisTest):
         self.assertIn(b"at most 100000 keys", wire.pipeline([["MULTI"], ["DEL", *keys], ["EXEC"]])[2][1])
         self.assertEqual((client.dbsize(), client.delete(*keys, *keys[:200]), client.dbsize()), (1010, 1010, 0))
 
+    @in_depth
     def test_keys_and_unlink_take_more_than_32_mib_of_names(self) -> None:
         client = self.client(1, db=4)
         for at in range(0, 600, 50):

@@ -12,7 +12,7 @@ import unittest
 from typing import Any
 
 from clocks_test import FakeTimeCluster
-from cluster import await_true, free_port
+from cluster import await_true, free_port, in_depth
 from region import Region, await_equal, introduce
 
 
@@ -122,6 +122,7 @@ class BadDayTest(unittest.TestCase):
             self.assertFalse(has_expiry(region))
         self.assertEqual(set(await_equal("orders", east, west)), {"old", "past"})
 
+    @in_depth
     def test_a_peer_that_answers_and_sends_nothing_is_shown_as_silent(self) -> None:
         east, west = self.east, self.west
         west.cluster.ringctl("region", "add", "east", "--peer", f"127.0.0.1:{free_port()}")
@@ -134,6 +135,7 @@ class BadDayTest(unittest.TestCase):
         self.assertEqual(set(await_equal("orders", east, west)), {"old", "held-up"})
         await_true(60, lambda: not east.warnings() + west.warnings(), east.warnings)
 
+    @in_depth
     def test_a_backlog_passes_a_thin_link(self) -> None:
         self.cut()
         for number in range(30):

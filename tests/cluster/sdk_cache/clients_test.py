@@ -18,7 +18,7 @@ from boto3.dynamodb.conditions import Attr, Key
 from boto3.dynamodb.types import Binary, TypeSerializer
 from botocore.awsrequest import AWSResponse
 from botocore.client import BaseClient
-from cluster import await_true
+from cluster import await_true, in_depth
 from endpoint import definitions, index, key_schema
 from one_process import OneProcess
 from suite import install_packages
@@ -292,6 +292,7 @@ class ClientsTest(unittest.TestCase):
     def test_the_javascript_sdk(self):
         self.run_javascript(HERE)
 
+    @in_depth
     def test_a_recent_javascript_sdk(self):
         install_packages(str(HERE / "recent_sdk"))
         self.run_javascript(HERE / "recent_sdk")

@@ -2,4 +2,5 @@
 
 from conformance import suite_for
 
-globals().update(suite_for("python-current", "asyncio", "javascript-current"))
+globals().update(suite_for("python-current", "asyncio", "javascript-current",
+                           in_depth="(LifeCycle|Rights|SetUps)Asyncio"))

@@ -7,7 +7,7 @@ from conformance import suite_for
 from one_process import OneProcess
 from toolchains import java, java_driver, run
 
-globals().update(suite_for("java"))
+globals().update(suite_for("java", in_depth="(LifeCycle|Rights|SetUps)Java"))
 
 
 class BoardTest(unittest.TestCase):

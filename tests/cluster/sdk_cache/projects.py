@@ -19,8 +19,8 @@ from typing import Any
 
 import boto3
 from applications import HERE, WAIT_S, create_table
-from cluster import BIN, ROOT
 from one_process import OneProcess
+from suite import released_files
 
 TABLE = "sdk-cache"
 
@@ -83,13 +83,11 @@ class ProjectTest(unittest.TestCase):
             cls.environment.update(ENDPOINT=printed["DynamoDB"], RING_COORDINATORS=printed["gRPC"])
         cls.plain = boto3.client("dynamodb", endpoint_url=cls.environment["ENDPOINT"])
         cls.addClassCleanup(cls.plain.delete_table, TableName=create_table(cls.plain, TABLE))
-        cls.dist = Path(os.environ.get("RING_TEST_DIST", scratch / "dist"))
-        if not cls.dist.exists():
-            cls.call(f"{ROOT}/deploy/release", "--built", f"{BIN}/..", "--fast", "--output", cls.dist, "wheel", "npm")
+        cls.dist = released_files("wheel")
         cls.call(sys.executable, "-m", "venv", "--system-site-packages", "--without-pip", "venv")
         cls.call("venv/bin/python", "-m", "pip", "install", "--no-index", *cls.dist.glob("ringleader-*.whl"))
         (cls.project / "package.json").write_text("{}")
-        cls.call("npm", "install", "--offline", "--no-audit", *cls.dist.glob("ringleader-*-npm-*.tgz"))
+        cls.call("npm", "install", "--offline", "--no-audit", *released_files("npm").glob("ringleader-*-npm-*.tgz"))
 
     @classmethod
     def call(cls, *words: Any, **variables: str) -> subprocess.CompletedProcess[str]:

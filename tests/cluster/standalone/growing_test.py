@@ -9,7 +9,7 @@ import unittest
 from contextlib import ExitStack
 from unittest import mock
 
-from cluster import BIN, Cluster, await_true
+from cluster import BIN, Cluster, await_true, in_depth
 from history import History
 from one_process import ANY_PORT, OneProcess, refusal
 
@@ -56,6 +56,7 @@ class GrowingTest(unittest.TestCase):
         pages = second.client().get_paginator("scan").paginate(TableName="things")
         self.assertEqual(sum(page["Count"] for page in pages), 2000)
 
+    @in_depth
     def test_a_fourth_process_splits_the_partition_under_load(self):
         first = self.start("first")
         with History(types.SimpleNamespace(coordinators=first.printed["gRPC"]), "--timeout-ms", "60000") as history:

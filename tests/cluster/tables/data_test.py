@@ -8,7 +8,7 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, await_true
+from cluster import Cluster, await_true, in_depth
 
 RECORDS_MAX = 60000
 
@@ -45,6 +45,7 @@ def packages():
 
 
 class DataTest(unittest.TestCase):
+    @in_depth
     def test_a_package_index_survives_three_kills_during_its_import(self):
         items = packages()
         self.assertGreater(len(items), 10000, "this machine's package index is empty: apt-get update")

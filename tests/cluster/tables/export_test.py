@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from cluster import BIN, Cluster, await_true, free_port
+from cluster import BIN, Cluster, await_true, free_port, in_depth
 
 ACCOUNTS = 1000
 PADDING = "x" * 8000  # makes the table several pages long
@@ -130,6 +130,7 @@ class ExportTest(unittest.TestCase):
             transfers.result()
             split.result()
 
+    @in_depth
     def test_an_export_that_is_ended_leaves_nothing_behind(self) -> None:
         with Bank(nodes=1, replicas=1) as bank:
             with bank.blocked_export() as export:

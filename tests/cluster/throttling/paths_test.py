@@ -8,7 +8,9 @@ from endpoint import ApiError, await_true, index, strings
 from throttled_cluster import EXCEEDED, KEYS, ThrottledCluster, units
 
 REASON = "ProvisionedThroughputExceeded"
-REFUSALS_PER_CHECK_MAX = 5
+REFUSALS = re.compile(r'(?m)^ringleader_requests_total{.*"(?:resource_exhausted|transaction_canceled)".*} (\S+)$')
+# A check has up to five throttled steps. A step that is repeated until its deadline is refused far more often.
+REFUSALS_PER_CHECK_MAX = 7
 
 
 def put(table, key):
@@ -56,15 +58,13 @@ class Paths:
     def check_promptly(self, check):
         """Calls `check` with each key and a new id. A step that is repeated instead of refused shows at the nodes."""
         def refusals():
-            series = re.compile(r'^ringleader_requests_total{.*result="throttled".*} (\S+)$', re.M)
             return sum(float(count) for name in self.cluster.node_addresses
-                       for count in series.findall(self.cluster.page(name, "/metrics")[1]))
+                       for count in REFUSALS.findall(self.cluster.page(name, "/metrics")[1]))
 
         before = refusals()
         for key in KEYS:
             check(key, str(uuid.uuid4()))
-        print((refusals() - before) / len(KEYS))
-        self.assertLessEqual(refusals() - before, REFUSALS_PER_CHECK_MAX * len(KEYS))
+        self.assertIn(refusals() - before, range(len(KEYS), REFUSALS_PER_CHECK_MAX * len(KEYS)))
 
     def refusal(self, error_type, operation, **request):
         with self.assertRaises(ApiError) as raised:
