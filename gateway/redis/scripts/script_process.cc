@@ -13,6 +13,7 @@
 #include <csignal>
 #include <cstdlib>
 
+#include "absl/base/config.h"
 #include "common/env/random.h"
 #include "gateway/redis/scripts/interpreter.h"
 #include "gateway/redis/scripts/messages.h"
@@ -56,7 +57,7 @@ class GatewaySocket {
 
 #ifndef RINGLEADER_WITHOUT_LUA
 bool Confine() {
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#if defined(ABSL_HAVE_ADDRESS_SANITIZER) || defined(ABSL_HAVE_THREAD_SANITIZER)
   const rlimit memory = {RLIM_INFINITY, RLIM_INFINITY};  // the shadow memory counts as data
 #else
   const rlimit memory = {kScriptProcessBytesMax, kScriptProcessBytesMax};
@@ -74,7 +75,7 @@ bool Confine() {
                          SCMP_SYS(setitimer), SCMP_SYS(rt_sigreturn), SCMP_SYS(exit_group)}) {
     is_confined &= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0) == 0;
   }
-#ifdef __SANITIZE_ADDRESS__
+#ifdef ABSL_HAVE_ADDRESS_SANITIZER
   // The sanitizer calls this at each longjmp, by which Lua raises its errors.
   is_confined &= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(sigaltstack), 0) == 0;
 #endif
