@@ -10,8 +10,8 @@ lock. Its expected.json has the values as Latin-1, the keys that have expired, a
 compat/cluster-2aa870e4.tar.xz holds a cluster of version 11 with three coordinators and three partitions. They were
 killed during transfers between the items of `accounts`, and while a lock had a holder and two waiters.
 
-compat/cluster-f2ea83c.tar.xz holds a cluster of version 12 with three coordinators. It was killed after two splits, with
-receipts, a kept key, a held lock and an unfinished export.
+compat/cluster-f2ea83c.tar.xz holds a cluster of version 12 with three coordinators. It was killed after two splits,
+with receipts, a kept key, a held lock and an unfinished export.
 """
 
 import base64

@@ -51,7 +51,8 @@ class ResentTest(unittest.TestCase):
                 passed.append(response.status)
                 self.close_connection, self.has_answered = self.has_answered, True
                 if not self.close_connection:
-                    self.wfile.write(b"HTTP/1.1 %d -\r\nContent-Length: %d\r\n\r\n%s" % (response.status, len(body), body))
+                    self.wfile.write(b"HTTP/1.1 %d -\r\nContent-Length: %d\r\n\r\n" % (response.status, len(body))
+                                     + body)
 
         proxy = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy))
         threading.Thread(target=proxy.serve_forever, daemon=True).start()

@@ -133,12 +133,12 @@ class EncryptionTest(unittest.TestCase):
             first_key = master.read_text()
             cluster.ringctl("security", "add-key", str(master))
             await_true(120, lambda: all(cluster.metric(name, "ringleader_master_key_number") == 2
-                                       for name in cluster.commands), lambda: "a process keeps the first key")
+                                        for name in cluster.commands), lambda: "a process keeps the first key")
             both_keys = master.read_text()
             for keys, is_failing in ((first_key, 1), (both_keys, 0)):
                 master.write_text(keys)
                 await_true(120, lambda: all(cluster.metric(name, "ringleader_master_keys_failing") == is_failing
-                                           for name in cluster.commands), lambda: f"not all show {is_failing}")
+                                            for name in cluster.commands), lambda: f"not all show {is_failing}")
                 self.assertEqual("file of master keys" in cluster.ringctl("doctor", check=False).stdout, is_failing)
             cluster.ringctl("put", "before", json.dumps({"id": "after the rotation", "value": PLANTED}))
             for name in cluster.commands:

@@ -132,7 +132,8 @@ class SecuredClusterTest(unittest.TestCase):
 
         before = serials()
         os.truncate(f"{self.cluster.secrets}/node/identity.pem", 0)
-        await_true(120, lambda: serials() == before and "keeping the previous certificate" in self.cluster.log("node-1"),
+        await_true(120,
+                   lambda: serials() == before and "keeping the previous certificate" in self.cluster.log("node-1"),
                    lambda: self.cluster.log("node-1"))
         self.cluster.ringctl("security", "renew", self.cluster.secrets, "--days", "30")
         await_true(120, lambda: not set(serials()) & set(before), lambda: "an old certificate is served")
@@ -150,7 +151,7 @@ class SecuredClusterTest(unittest.TestCase):
             shutil.copy(f"{other}/node/{name}", own)
         client = tls_context(f"{self.cluster.secrets}/client", f"{self.cluster.secrets}/client")
         await_true(120, lambda: served_certificate(self.cluster.node_addresses["node-2"], client,
-                                                  "node.ringleader.internal")
+                                                   "node.ringleader.internal")
                    and "none of the authorities in use" in self.cluster.log("node-2"),
                    lambda: self.cluster.log("node-2"))
 

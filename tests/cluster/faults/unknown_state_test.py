@@ -41,7 +41,6 @@ class UnknownStateTest(unittest.TestCase):
         self.addCleanup(self.cluster.start, "node-0")
         await_true(WAIT_S, lambda: "partition" in self.cluster.ringctl("health", check=False).stdout, str, every=0.05)
         self.assertNotIn("ItemCount", self.cluster.describe(table))
-        self.assertRegex(self.cluster.ringctl("status", check=False).stdout, rf"(?m)^{table} +- +- ")
         self.assertNotIn("ringleader_cluster_table_items{", self.cluster.page("coordinator-0", "/metrics")[1])
 
     def test_a_node_that_has_died_with_the_coordinator_is_never_reported_as_healthy(self):

@@ -95,6 +95,9 @@ class BadDayTest(unittest.TestCase):
             shutil.rmtree(f"{target}/{name}", ignore_errors=True)
             shutil.copytree(f"{source}/{name}", f"{target}/{name}")
             cluster.start(name)
+        if target == cluster.directory:  # Replication waits, because copied files may be a second cluster.
+            await_true(120, lambda: "confirm-move" in cluster.ringctl("health", check=False).stdout, cluster.status)
+            cluster.ringctl("cluster", "confirm-move")
         cluster.await_health(120)
 
     def test_a_region_whose_clocks_are_ahead_is_reported_and_expires_nothing_early(self) -> None:
