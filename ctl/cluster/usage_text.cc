@@ -99,9 +99,9 @@ std::string UsageText(const coordinator::v1::StatusResponse& status) {
   for (const coordinator::v1::TableUsage& table : status.tables()) {
     const bool is_counted = table.counted_ms() != 0;
     tables.Add({table.name(), is_counted ? absl::StrCat(table.items()) : "-",
-                is_counted ? SizeText(table.bytes()) : "-",
-                RateText(table.load().reads()), RateText(table.load().writes()),
-                RateText(table.throttled()), CountAgeText(table.counted_ms())});
+                is_counted ? SizeText(table.bytes()) : "-", RateText(table.load().reads()),
+                RateText(table.load().writes()), RateText(table.throttled()),
+                CountAgeText(table.counted_ms())});
   }
   return absl::StrCat(nodes.Text(), "\n", status.tables().empty() ? "" : tables.Text() + "\n",
                       SpaceText(status), LeadingPartitionsText(status));
