@@ -61,6 +61,10 @@ ClusterOptions ClonedCluster(int coordinators) {
 class ClonesRun {
  public:
   explicit ClonesRun(Simulation& simulation) : simulation_(simulation) {}
+  // A client's end takes time, in which the timers of a destroyed clone would run.
+  ~ClonesRun() {
+    for (const HostId host : original_.Hosts(MachineKind::kClient)) original_.Kill(host);
+  }
 
   RunResult Run(uint64_t seed) {
     original_.Create();
