@@ -27,9 +27,13 @@ constexpr bool HasFeature(uint32_t cluster_version, const Feature& needed) {
 absl::Status RequireFeature(uint32_t cluster_version, const Feature& needed,
                             absl::string_view subjects);
 
-// Cluster version 13 has no feature of its own yet.
-namespace feature {}
+namespace feature {
 
+// `unchanged` on a plain write, and a transaction that only its call's receipt recognizes. Nodes
+// accept both at any version, so the senders ask for this feature.
+inline constexpr Feature kUnchangedWrites{13};
+
+}  // namespace feature
 }  // namespace ringleader
 
 #endif  // RINGLEADER_COMMON_PROCESS_FEATURES_H_

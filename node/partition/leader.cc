@@ -191,6 +191,8 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
     store.MarkDamaged(evaluation.status());
     return requests.AnswerWaiting(waiting, StorageDamaged());
   }
+  if (IsItemKey(evaluation->key()))
+    waiting.slice = ReceiptSliceOf(model::TokenInKey(evaluation->key()));
   if (!reservations_.empty() && evaluation->kind == Evaluation::Kind::kEffect &&
       participant_.AwaitReservation(waiting, evaluation->key(), request)) {
     return;
@@ -240,8 +242,20 @@ absl::StatusOr<Evaluation> PartitionLeader::EvaluateItemWrite(const WaitingReque
     return pipeline_.CurrentItem(key, seen_batch);
   };
   if (request.has_stamp()) return EvaluateReplicated(request, table, range, current);
-  if (table.replication.id == 0) return EvaluateWrite(request, table, range, current);
+  if (table.replication.id == 0 && !request.has_unchanged())
+    return EvaluateWrite(request, table, range, current);
   ASSIGN_OR_RETURN(Evaluation evaluation, EvaluateWrite(request, table, range, current));
+  if (request.has_unchanged() && evaluation.kind != Evaluation::Kind::kRefused) {
+    ASSIGN_OR_RETURN(const bool holds,
+                     participant_.IsUnchanged(evaluation.key(), request.unchanged(), seen_batch));
+    if (!holds && !MUTANT("write-ignores-unchanged")) {
+      return Evaluation{.kind = Evaluation::Kind::kNothing,
+                        .response = ItemChanged(),
+                        .has_global_index = evaluation.has_global_index,
+                        .unchanged_key = evaluation.key()};
+    }
+  }
+  if (table.replication.id == 0) return evaluation;
   RETURN_IF_ERROR(StampRequest(request, table, pipeline_.NextTimeMicros(), waiting.is_expiry,
                                current, evaluation));
   return evaluation;
@@ -321,7 +335,7 @@ void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, ui
     return requests.AnswerWaiting(waiting, requests.NoWrites());
   }
   const data::v1::WriteSession& session = waiting.pending.request.session();
-  WriteOutcome outcome{.waiters = waiting.TakeWaiters()};
+  WriteOutcome outcome{.waiters = waiting.TakeWaiters(), .slice = waiting.slice};
   if (session.session() != 0) outcome.sequence = waiting.sequence();
   outcome.call = CallToRecord(waiting.pending.request, evaluation.response);
   // A write that leaves its entries unchanged must wait too, because an earlier write may have

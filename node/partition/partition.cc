@@ -27,6 +27,12 @@ bool IsWrite(const data::v1::Request& request) {
          request.has_deliver_index() || request.has_transact_write() || request.has_internal();
 }
 
+// The write of another region is ordered by its stamp alone.
+bool MayRequireUnchanged(const data::v1::Request& request) {
+  return (request.has_put() || request.has_delete_() || request.has_update()) &&
+         !request.has_stamp();
+}
+
 bool IsRead(const data::v1::Request& request) {
   return serving::TableAccessOf(request) == serving::TableAccess::kRead;
 }
@@ -113,9 +119,10 @@ bool Partition::CheckRequest(const ReplicaPointer& replica, PendingRequest& pend
   } else if (!IsWrite(request) && !IsRead(request)) {
     RefuseRequest(pending,
                   ErrorResponse(data::v1::ERROR_VALIDATION, "the request has no operation"));
-  } else if (request.has_unchanged()) {
+  } else if (request.has_unchanged() && !MayRequireUnchanged(request)) {
     RefuseRequest(pending, ErrorResponse(data::v1::ERROR_VALIDATION,
-                                         "`unchanged` is valid only in a transaction"));
+                                         "`unchanged` is valid only in a put, a delete, an update "
+                                         "or a part of a transaction"));
   } else if (state_.seal().has_value()) {
     RefuseRequest(pending, PartitionHasSplit());
   } else if (state_.store().damage().is_outvoted()) {

@@ -47,6 +47,7 @@ struct WaitingRequest {
   enum class LeaseWait : uint8_t { kFull, kBrief, kOver };
   LeaseWait lease_wait = LeaseWait::kFull;
   std::shared_ptr<void> reservation = {};  // keeps a parked write's keys from being leased
+  uint32_t slice = 0;  // of the token by which its copies are routed (CallReceipt::slice)
   RequestStages stages = {};
   std::unique_ptr<data::v1::Timing> details =
       nullptr;  // the subject and holder of a long wait for a lease
@@ -68,6 +69,7 @@ struct WriteOutcome {
   data::v1::Response response;
   SessionSequence sequence{0, 0};
   std::optional<CallAttempt> call = {};
+  uint32_t slice = 0;           // of its receipt
   bool changes = true;          // the response gets the log index as its item version
   bool awaits_indexes = false;  // the response waits for the delivery of all earlier changes
   // Receives the response too. It is called in the middle of other work, so it may only post tasks.

@@ -74,6 +74,7 @@ void TransactionHome::Execute(WaitingRequest waiting) {
   if (const absl::Status owned = CheckToken(home, range); !owned.ok()) {
     return context_.requests.AnswerWaiting(waiting, StatusResponse(owned));
   }
+  waiting.slice = ReceiptSliceOf(home);
   std::optional<uint64_t> digest;
   if (!request.transact_write().request_token().empty()) {
     digest = DigestOfActions(request.transact_write());
@@ -295,7 +296,8 @@ void TransactionHome::Commit(Running& running) {
   }
   if (running.digest.has_value())
     records.mutations.push_back(ReceiptOf(running.transaction, *running.digest));
-  WriteOutcome outcome;
+  WriteOutcome outcome{.call = CallToRecord(running.waiting.pending.request, running.response),
+                       .slice = running.waiting.slice};
   const data::v1::WriteSession& session = running.waiting.pending.request.session();
   if (session.session() != 0) outcome.sequence = running.waiting.sequence();
   outcome.observer = [this, attempt,

@@ -51,6 +51,10 @@ class TransactionParticipant {
   // Returns true, and takes `waiting`, if an older transaction has reserved the key of `action`.
   bool AwaitReservation(WaitingRequest& waiting, const std::string& key,
                         const data::v1::Request& action);
+  // Returns whether `unchanged` holds after all evaluated writes. Raises `seen` to an unapplied
+  // batch that writes the item. Errors are the store's.
+  absl::StatusOr<bool> IsUnchanged(const std::string& key, const data::v1::Unchanged& unchanged,
+                                   uint64_t* seen);
   // Executes the writes that no longer wait for a reservation.
   void ResumeUnreserved();
   void Prepare(WaitingRequest waiting, const node::v1::TransactionStep& step);
@@ -90,8 +94,6 @@ class TransactionParticipant {
   absl::StatusOr<Evaluated> Evaluate(const Actions& actions, const node::v1::TransactionStep* step);
   absl::Status EvaluateOne(const data::v1::Request& action, const TableInfo& table,
                            const node::v1::TransactionStep* step, Evaluated& evaluated);
-  absl::StatusOr<bool> IsUnchanged(const std::string& key, const data::v1::Unchanged& unchanged,
-                                   uint64_t* seen);
   // Returns true if the changes may be logged now. Otherwise takes `waiting`.
   bool PassGate(WaitingRequest& waiting, const Evaluated& evaluated);
   // Returns true, and takes `waiting`, if an older transaction has reserved a key of the step.

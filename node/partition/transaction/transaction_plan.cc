@@ -43,6 +43,11 @@ std::string TransactionId(const data::v1::Request& request) {
   if (!transaction.request_token().empty()) {
     return NumberedKey('t', transaction.principal()) + transaction.request_token();
   }
+  if (request.has_call()) {
+    std::string id = NumberedKey('c', request.call().id_high());
+    AppendKeyNumber(request.call().id_low(), id);
+    return id;
+  }
   if (request.session().session() == 0) return "";
   std::string id = NumberedKey('s', request.session().session());
   AppendKeyNumber(request.session().sequence(), id);

@@ -32,7 +32,7 @@ struct TransactionPlan {
 TransactionPlan PlanTransaction(data::v1::Request& request, FindActionTable find_table);
 
 // Returns bytes that are equal in all requests for one transaction. Returns an empty string if the
-// request has neither a request token nor a write session.
+// request has no request token, call or write session.
 std::string TransactionId(const data::v1::Request& request);
 
 // Returns a hash of the planned actions, which ignores how they were sent.

@@ -38,6 +38,7 @@ void AddReceipt(const CallAttempt& call, WriteOutcome& outcome, CallReceipt rece
                                    ? outcome.response.SerializeAsString()
                                    : ResultOfNothing(outcome.response).item;
   receipt.call = call;
+  receipt.slice = outcome.slice;
   receipt.has_applied = outcome.changes;
   receipt.response = response;
   receipt.item = item;
@@ -152,11 +153,10 @@ void WritePipeline::AddMutations(Evaluation& evaluation) {
 
 void WritePipeline::AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64_t lowest) {
   CallReceipt receipt;
-  if (!evaluation.mutations.empty() && IsItemKey(evaluation.key())) {
-    receipt.slice = ReceiptSliceOf(model::TokenInKey(evaluation.key()));
-    // The log holds a new item once, although it is returned too.
-    if (evaluation.mutations.front().value == evaluation.response.item())
-      receipt.item_place = evaluation.mutations.size();
+  // The log holds a new item once, although it is returned too.
+  if (!evaluation.mutations.empty() && IsItemKey(evaluation.key()) &&
+      evaluation.mutations.front().value == evaluation.response.item()) {
+    receipt.item_place = evaluation.mutations.size();
   }
   AddMutations(evaluation);
   outcome.response = std::move(evaluation.response);

@@ -104,7 +104,7 @@ class WritePipeline {
  private:
   using Place = std::pair<uint64_t, size_t>;  // a batch's number, and a place among its outcomes
 
-  // `receipt` has only the slice and the place of the item.
+  // `receipt` has only the place of the item.
   void AddOutcome(WriteOutcome outcome, const CallReceipt& receipt, uint64_t lowest);
   WriteOutcome& OutcomeAt(const Place& place);
   Batch Take(Batch& batch);

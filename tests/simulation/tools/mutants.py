@@ -36,6 +36,8 @@ KEY_VALUE = "key-value"
 MUTANTS = [
     Mutant("bucket-ignores-version", "buckets: a compare-and-set does not compare", KEY_VALUE, True),
     Mutant("transaction-ignores-version", "buckets: a transaction does not compare versions", KEY_VALUE),
+    Mutant("write-ignores-unchanged", "buckets: a node does not compare the version of a plain write", KEY_VALUE),
+    Mutant("no-receipt-of-a-commit", "service: a commit without a token leaves no receipt", KEY_VALUE),
     Mutant("version-loses-incarnation", "buckets: a version matches in a later table of the same name", KEY_VALUE),
     Mutant("bucket-finds-expired", "buckets: a condition finds an expired key", KEY_VALUE),
     Mutant("increment-resets-twice", "buckets: two increments both restart an expired counter", KEY_VALUE),

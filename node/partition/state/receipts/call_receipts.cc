@@ -61,15 +61,18 @@ std::optional<CallAttempt> CallOf(const data::v1::Request& request) {
                                  !MUTANT("first-attempts-are-one-call")};
 }
 
-// A transaction's request token already recognizes its commit, but not its cancellation. A caller
-// that does not count its attempts could never get past the receipt of a conflict.
+// A transaction's request token, if it has one, recognizes its commit but not its cancellation. A
+// caller that does not count its attempts could never get past the receipt of a conflict.
 std::optional<CallAttempt> CallToRecord(const data::v1::Request& request,
                                         const data::v1::Response& outcome) {
   const auto is_conflict = [](const data::v1::Response& response) {
     return response.error() == data::v1::ERROR_TRANSACTION_CONFLICT;
   };
-  if (request.has_transact_write() && outcome.error() != data::v1::ERROR_TRANSACTION_CANCELED)
+  if (request.has_transact_write() && outcome.error() != data::v1::ERROR_TRANSACTION_CANCELED &&
+      (outcome.error() != data::v1::ERROR_NONE ||
+       !request.transact_write().request_token().empty() || MUTANT("no-receipt-of-a-commit"))) {
     return std::nullopt;
+  }
   if (request.call().attempt() >= client::kUncountedAttempt &&
       (is_conflict(outcome) || std::ranges::any_of(outcome.results(), is_conflict))) {
     return std::nullopt;
