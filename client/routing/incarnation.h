@@ -8,6 +8,8 @@
 
 #include <cstdint>
 
+#include "ringleader/data/v1/data.pb.h"
+
 namespace ringleader::client {
 
 inline constexpr int kItemVersionBits = 44;
@@ -26,6 +28,19 @@ constexpr uint32_t TableIncarnation(uint64_t formation, uint64_t table) {
 constexpr uint64_t ItemVersionIn(uint32_t incarnation, uint64_t version) {
   const uint64_t given = version >> kItemVersionBits;
   return given == 0 || given == incarnation ? version & kItemVersionMask : kItemVersionMask;
+}
+
+// Prepares the `unchanged` of a write or an action for the table that its name has resolved to.
+inline void ResolveUnchanged(uint32_t incarnation, data::v1::Request& request) {
+  if (!request.has_unchanged()) return;
+  request.mutable_unchanged()->set_item_version(
+      ItemVersionIn(incarnation, request.unchanged().item_version()));
+}
+
+// Keeps a resolved version, which has lost its incarnation, from matching in its table's successor.
+inline void OutdateUnchanged(data::v1::Request& request) {
+  if (request.unchanged().item_version() != 0)
+    request.mutable_unchanged()->set_item_version(kItemVersionMask);
 }
 
 }  // namespace ringleader::client

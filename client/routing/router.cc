@@ -28,7 +28,7 @@ data::v1::Response ErrorResponse(data::v1::Error error, absl::string_view messag
 bool SettlesEarlierAttempts(data::v1::Error error) {
   return error == data::v1::ERROR_NONE || error == data::v1::ERROR_CONDITION_FAILED ||
          error == data::v1::ERROR_VALIDATION || error == data::v1::ERROR_UNKNOWN_OUTCOME ||
-         error == data::v1::ERROR_TRANSACTION_CANCELED ||
+         error == data::v1::ERROR_TRANSACTION_CANCELED || error == data::v1::ERROR_ITEM_CHANGED ||
          error == data::v1::ERROR_TRANSACTION_CONFLICT || error == data::v1::ERROR_TOKEN_MISMATCH;
 }
 

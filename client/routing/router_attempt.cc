@@ -7,6 +7,7 @@
 #include "client/protocol/transactions.h"
 #include "client/protocol/unchecked.h"
 #include "client/routing/failed_connection.h"
+#include "client/routing/incarnation.h"
 #include "client/routing/request_key.h"
 #include "client/routing/router.h"
 #include "client/routing/router_operation.h"
@@ -241,6 +242,7 @@ bool Router::ResolveTable(Operation& operation) {
   if (request.table_case() != data::v1::Request::kTableId)
     operation.table_name = request.table_name();
   operation.table = table->schema.id;
+  ResolveUnchanged(TableIncarnation(map_.formation(), operation.table), operation.request);
   if (operation.step != nullptr) operation.step->table = operation.table;
   return true;
 }
@@ -474,6 +476,7 @@ void Router::TableIsGone(Operation& operation, data::v1::Response response) {
   ReturnTicket(operation);
   if (operation.step != nullptr) *operation.step = operation.asked;
   operation.table = 0;
+  OutdateUnchanged(operation.request);
   operation.request.set_table_name(std::exchange(operation.table_name, {}));
   TableUnusable(operation, data::v1::ERROR_TABLE_NOT_FOUND, operation.request.table_name());
 }

@@ -44,10 +44,7 @@ bool Router::ResolveActions(Operation& operation) {
     operation.action_tokens.push_back(**token);
     operation.action_tables.push_back(action.table_name());
     action.set_table_id(table->schema.id);
-    if (action.has_unchanged()) {
-      action.mutable_unchanged()->set_item_version(ItemVersionIn(
-          TableIncarnation(map_.formation(), table->schema.id), action.unchanged().item_version()));
-    }
+    ResolveUnchanged(TableIncarnation(map_.formation(), table->schema.id), action);
   }
   request.clear_table();
   operation.token = HomeToken(request.transact_write(), operation.action_tokens.front());
@@ -109,9 +106,7 @@ void Router::TableOfActionIsGone(Operation& operation, data::v1::Response respon
   for (int i = 0; i < actions.size(); ++i) {
     if (operation.action_tables[i].empty()) continue;
     actions[i].set_table_name(operation.action_tables[i]);
-    // The version has lost its incarnation, and must not match in the table's successor.
-    if (actions[i].unchanged().item_version() != 0)
-      actions[i].mutable_unchanged()->set_item_version(kItemVersionMask);
+    OutdateUnchanged(actions[i]);
   }
   operation.action_tables.clear();
   operation.action_tokens.clear();
