@@ -111,15 +111,21 @@ void Relocation::JudgeDirectory() {
   }
   const std::optional<v1::Command> command = CommandToHoldJobs();
   if (!command.has_value()) return store_.set_may_be_copied(false);
-  if (commands_under_way_ > 0) return;
+  if (commands_under_way_ == 0) Propose(*command);
+}
+
+void Relocation::Propose(const v1::Command& command) {
   ++commands_under_way_;
-  store_.Propose(*command, [this](const CommandOutcome&) { --commands_under_way_; });
+  store_.Propose(command, [this](const CommandOutcome&) {
+    --commands_under_way_;
+    has_held_jobs_ |= store_.metadata().jobs().records().contains(jobs::kMovedKey);
+  });
 }
 
 std::optional<v1::Command> Relocation::CommandToHoldJobs() const {
   const auto& records = store_.metadata().jobs().records();
   const auto reaches_outside = [](const auto& each) { return ReachesOutside(each.second); };
-  if (!MayBeCopy() || records.contains(jobs::kMovedKey) ||
+  if (!MayBeCopy() || has_held_jobs_ || records.contains(jobs::kMovedKey) ||
       std::ranges::none_of(records, reaches_outside)) {
     return std::nullopt;
   }
@@ -184,9 +190,7 @@ void Relocation::SettleAsLeader() {
     return;
   }
   const std::vector<v1::Command> commands = CommandsToSettle();
-  commands_under_way_ = commands.size();
-  for (const v1::Command& command : commands)
-    store_.Propose(command, [this](const CommandOutcome&) { --commands_under_way_; });
+  for (const v1::Command& command : commands) Propose(command);
   // SizeChanges records the coordinators' addresses, with their marks.
   const bool has_roster = std::ranges::all_of(metadata.coordinators(), [&](const auto& each) {
     return metadata.roster_version() == 0 ||

@@ -42,6 +42,7 @@ class Relocation {
   void LookForOriginal();
   void JudgeDirectory();
   std::optional<v1::Command> CommandToHoldJobs() const;
+  void Propose(const v1::Command& command);
   void SettleAsLeader();
   std::vector<v1::Command> CommandsToSettle() const;
   bool HasCalled(uint64_t node) const;
@@ -61,6 +62,7 @@ class Relocation {
   std::optional<Instant> settled_;  // unless the process has started at its last address
   bool looks_for_original_ = false;
   bool has_looked_ = false;
+  bool has_held_jobs_ = false;  // an operator may have confirmed that move since
 };
 
 // Returns why a coordinator that is not settled does not serve.
