@@ -23,6 +23,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/strings/string_view.h"
 #include "common/env/clock.h"
+#include "common/flow/byte_budget.h"
+#include "common/flow/deadline.h"
 #include "common/metrics/request_metrics.h"
 #include "common/net/network.h"
 #include "ringleader/data/v1/data.pb.h"
@@ -53,6 +55,8 @@ struct DataServerOptions {
   // Gets the response to each slow request that has entered the cluster here, on any thread.
   std::function<void(size_t operation, Duration, const data::v1::Response&)> on_slow = nullptr;
   TableMetrics* tables = nullptr;  // counts the requests that enter the cluster here
+  // A gateway's unread answers share this with those of its other protocols.
+  std::shared_ptr<flow::ByteBudget> budget = nullptr;
 };
 
 // A request that arrived. `respond` is called once, by any thread, with the request's id in the
@@ -62,8 +66,9 @@ struct DataRequest {
   data::v1::Request request;
   Instant received;
   absl::AnyInvocable<void(data::v1::Response)> respond;
-  bool is_timed = false;  // a slow response from a partition gets its timing
-  bool is_fill = false;   // it has arrived on a cache session
+  bool is_timed = false;                   // a slow response from a partition gets its timing
+  bool is_fill = false;                    // it has arrived on a cache session
+  flow::DepartureFlag has_left = nullptr;  // set once its call has ended
 };
 
 class DataServer : public Service {

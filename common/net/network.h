@@ -98,6 +98,7 @@ struct IncomingCall {
   std::shared_ptr<Call> call;
   PeerRole role = PeerRole::kNone;  // verified from the caller's certificate
   std::string source_ip = {};       // of the TCP peer, without port or brackets
+  Duration timeout{0};              // until the caller's deadline; zero: it has none
 };
 
 class Service {
