@@ -6,8 +6,8 @@
 //                                        entry as a varint, and its receipts
 //                                        for the third: a returned item
 //
-// The records of a series are numbered without gaps, and equally on all replicas. The newest one is
-// emptied instead of deleted, so that the numbers continue after a restart.
+// The records of a series are numbered consecutively, and equally on all replicas. The newest one
+// is emptied instead of deleted, so that the numbers continue after a restart.
 //
 // A receipt has these parts:
 //

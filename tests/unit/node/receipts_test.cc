@@ -144,6 +144,39 @@ TEST_F(ReceiptsTest, AWriteWhoseItemIsForgottenStillDoesNotApplyAgain) {
   EXPECT_EQ(Retry(2), item);
 }
 
+TEST_F(ReceiptsTest, TheChildOfASplitKeepsOnlyItsOwnReceiptsAndItems) {
+  Reopen();
+  const std::string own(3000, 'o');
+  const std::string foreign(20'000, 'f');
+  for (uint64_t id = 0; id < 400; ++id) {
+    const CallReceipt receipt{.call = {{id, id}, 2, false},
+                              .has_applied = true,
+                              .slice = ReceiptSliceOf(id % 2 == 0 ? 0 : UINT64_MAX),
+                              .item = id % 2 == 0 ? own : foreign};
+    leveldb::WriteBatch batch;
+    receipts_->Apply({receipt}, 7, now_, batch);
+    CHECK_OK(store_->WriteLocal(batch));
+  }
+  StoreState child = store_->state();
+  child.previous = child.applied.last.index++;
+  child.range = model::TokenRange{0, UINT64_MAX / 2};
+  leveldb::WriteBatch nothing;
+  ASSERT_TRUE(store_->Apply(nothing, child).ok());
+  for (int opening = 0; opening < 2; ++opening) {
+    Reopen();
+    Pass(Duration(0));
+    EXPECT_EQ(totals_.receipts.total, 200);
+    EXPECT_EQ(totals_.item_bytes.total, 200 * std::ssize(own));
+    EXPECT_LT(StoredBytes(), 220 * own.size());
+    EXPECT_EQ(Retry(0), own);
+    EXPECT_EQ(Retry(398), own);
+  }
+  ApplyFirstAttempts(400, 401, own);
+  EXPECT_EQ(store_->Get(CallReceiptKey(ReceiptSeries::kItems, 401)).value_or(""), own);
+  Pass(std::chrono::minutes(5));
+  EXPECT_EQ(totals_.item_bytes.total, 0);
+}
+
 TEST(CallToRecordTest, AConflictDoesNotBarACallerThatCountsNoAttempts) {
   data::v1::Request write;
   write.mutable_call()->set_attempt(client::kUncountedAttempt);

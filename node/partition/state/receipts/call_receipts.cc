@@ -129,7 +129,7 @@ void CallReceipts::Apply(absl::Span<const CallReceipt> receipts, uint64_t index,
 absl::StatusOr<std::optional<data::v1::Response>> CallReceipts::Find(const CallAttempt& request) {
   for (ReceiptQueue* queue : {&retries_, &first_attempts_}) {
     if (queue == &first_attempts_ && request.is_first) break;
-    RETURN_IF_ERROR(queue->IndexOlder(kReceiptsPerIndexStep));
+    RETURN_IF_ERROR(queue->IndexOlder(kReceiptsPerIndexStep, items_));
     ASSIGN_OR_RETURN(std::optional<data::v1::Response> response, FindIn(*queue, request));
     if (response.has_value()) {
       RARE_BRANCH("receipt: a request is answered from it");
@@ -198,7 +198,9 @@ absl::Status CallReceipts::Maintain(const Instant& now, bool is_disk_tight) {
   }
   for (ReceiptQueue* queue : {&first_attempts_, &retries_, &items_})
     RETURN_IF_ERROR(queue->DeleteDropped());
-  return (retries_.is_indexed() ? first_attempts_ : retries_).IndexOlder(kReceiptsPerIndexStep);
+  if (is_indexed()) return items_.DeleteForeign();
+  return (retries_.is_indexed() ? first_attempts_ : retries_)
+      .IndexOlder(kReceiptsPerIndexStep, items_);
 }
 
 void CallReceipts::WarnOfEarlyEnd(const Instant& now) {
@@ -211,7 +213,8 @@ void CallReceipts::WarnOfEarlyEnd(const Instant& now) {
 
 void CallReceipts::Publish() {
   PublishShare(first_attempts_.weight() + retries_.weight(), published_receipts_, totals_.receipts);
-  PublishShare(items_.weight(), published_item_bytes_, totals_.item_bytes);
+  // Until then, the weight may include the items of a split's other child.
+  PublishShare(is_indexed() ? items_.weight() : 0, published_item_bytes_, totals_.item_bytes);
 }
 
 }  // namespace ringleader

@@ -64,6 +64,7 @@ class CallReceipts {
   absl::StatusOr<std::optional<data::v1::Response>> FindIn(const ReceiptQueue& queue,
                                                            const CallAttempt& request) const;
   absl::StatusOr<data::v1::Response> OutcomeOf(const CallReceipt& receipt, uint64_t index) const;
+  bool is_indexed() const { return retries_.is_indexed() && first_attempts_.is_indexed(); }
   void Publish();
   void WarnOfEarlyEnd(const Instant& now);
 

@@ -18,6 +18,7 @@ constexpr int kGenerationsPerLifetime = 10;
 constexpr uint32_t kFingerprintRunMax = 8;
 constexpr uint64_t kRecordsPerIndexRead = 256;
 constexpr uint64_t kReceiptDeletesMin = 512;
+constexpr uint64_t kSiftedItemBytesPerStep = 2 << 20;
 // Compactions remove deleted records by themselves while the partition is written.
 constexpr uint64_t kIdleReceiptBytesMax = 1 << 20;
 
@@ -62,7 +63,7 @@ absl::Status ReceiptQueue::Open(const Instant& now) {
   return absl::OkStatus();
 }
 
-absl::Status ReceiptQueue::IndexOlder(uint64_t receipts_max) {
+absl::Status ReceiptQueue::IndexOlder(uint64_t receipts_max, ReceiptQueue& items) {
   if (MUTANT("receipts-in-memory-only")) indexed_from_ = kept_from_;
   if (is_indexed()) return absl::OkStatus();
   const model::TokenRange tokens = store_.state().range.value_or(model::TokenRange());
@@ -78,12 +79,61 @@ absl::Status ReceiptQueue::IndexOlder(uint64_t receipts_max) {
       ASSIGN_OR_RETURN(const ReceiptRecord record, DecodeReceiptRecord(ViewOf(iterator->value())));
       const uint64_t number = NumberInCallReceiptKey(ViewOf(iterator->key()));
       for (const CallReceipt& receipt : record.receipts) {
-        if (MayBeOwn(receipt, tokens)) AddTo(generations_.front(), receipt.call.id, number);
+        if (MayBeOwn(receipt, tokens)) {
+          AddTo(generations_.front(), receipt.call.id, number);
+        } else if (receipt.item_place != 0) {
+          items.NoteForeign(receipt.item_place);
+        }
       }
       read += record.receipts.size();
     }
     RETURN_IF_ERROR(store_.CheckIterator(*iterator));
     indexed_from_ = from;
+  }
+  return absl::OkStatus();
+}
+
+// The estimate of Open includes the foreign items, so DeleteForeign weighs the others again.
+void ReceiptQueue::NoteForeign(uint64_t number) {
+  if (number < kept_from_ || number >= opened_next_) return;
+  if (is_foreign_.empty()) {
+    is_foreign_.resize(opened_next_ - kept_from_);
+    for (Generation& generation : generations_) {
+      if (generation.end <= opened_next_) weight_ -= std::exchange(generation.weight, 0);
+    }
+  }
+  is_foreign_[opened_next_ - 1 - number] = true;
+}
+
+absl::Status ReceiptQueue::DeleteForeign() {
+  if (is_foreign_.empty()) return absl::OkStatus();
+  const model::KeyRange inherited{CallReceiptKey(series_, 0),
+                                  CallReceiptKey(series_, opened_next_)};
+  const auto iterator = store_.NewIterator(false, inherited);
+  const auto has_item = [&] {
+    return iterator->Valid() && inherited.Contains(ViewOf(iterator->key()));
+  };
+  leveldb::WriteBatch batch;
+  iterator->Seek(CallReceiptKey(series_, std::max(sifted_end_, kept_from_)));
+  for (uint64_t read = 0; has_item() && read < kSiftedItemBytesPerStep; iterator->Next()) {
+    const uint64_t number = NumberInCallReceiptKey(ViewOf(iterator->key()));
+    const uint64_t bytes = iterator->value().size();
+    read += bytes;
+    sifted_end_ = number + 1;
+    if (is_foreign_[opened_next_ - 1 - number]) {
+      sifted_end_ == next_ ? batch.Put(iterator->key(), "") : batch.Delete(iterator->key());
+    } else {
+      std::ranges::upper_bound(generations_, number, {}, &Generation::end)->weight += bytes;
+      weight_ += bytes;
+    }
+  }
+  RETURN_IF_ERROR(store_.CheckIterator(*iterator));
+  RETURN_IF_ERROR(store_.WriteLocal(batch));
+  if (has_item()) return absl::OkStatus();
+  std::vector<bool>().swap(is_foreign_);
+  if (store_.reclaimer() != nullptr &&
+      store_.ApproximateBytes(inherited.start, inherited.limit) > kIdleReceiptBytesMax) {
+    store_.reclaimer()->Request(inherited);
   }
   return absl::OkStatus();
 }

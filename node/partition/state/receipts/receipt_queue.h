@@ -8,6 +8,9 @@
 // are gone, and those before kept_from_ wait for their deletion. Those before indexed_from_ were in
 // the store when it was opened, and are not in the index yet.
 //
+// Both children of a split inherit all records. Each indexes only its own receipts, and deletes the
+// returned items of the others.
+//
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_STATE_RECEIPTS_RECEIPT_QUEUE_H_
 #define RINGLEADER_NODE_PARTITION_STATE_RECEIPTS_RECEIPT_QUEUE_H_
@@ -15,6 +18,7 @@
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
@@ -36,8 +40,9 @@ class ReceiptQueue {
 
   // Finds the records in the store. Their lifetime starts again.
   absl::Status Open(const Instant& now);
-  // Indexes about `receipts_max` more of those records' receipts, the newest first.
-  absl::Status IndexOlder(uint64_t receipts_max);
+  // Indexes about `receipts_max` more of those records' receipts, the newest first. Tells `items`
+  // which of its records belong to the receipts of other partitions.
+  absl::Status IndexOlder(uint64_t receipts_max, ReceiptQueue& items);
   bool is_indexed() const { return indexed_from_ == kept_from_; }
 
   // Adds a record to `batch`, and returns its number.
@@ -54,6 +59,9 @@ class ReceiptQueue {
   uint64_t DropOldest();
   // Deletes some dropped records from the store, faster than new ones have arrived.
   absl::Status DeleteDropped();
+  // Deletes some items of other partitions, and weighs the own ones between them. All receipts must
+  // be indexed.
+  absl::Status DeleteForeign();
 
   uint64_t weight() const { return weight_; }
   // Returns when the oldest generation was last written. The queue must have some weight.
@@ -69,6 +77,7 @@ class ReceiptQueue {
   };
 
   void AddTo(Generation& generation, const CallId& call, uint64_t number);
+  void NoteForeign(uint64_t number);
 
   Store& store_;
   const ReceiptSeries series_;
@@ -83,6 +92,8 @@ class ReceiptQueue {
   uint64_t opened_next_ = 1;   // next_ after Open
   uint64_t followed_end_ = 1;  // next_ at the last deletion
   bool has_emptied_record_ = false;
+  std::vector<bool> is_foreign_;  // for the numbers below opened_next_, the newest first
+  uint64_t sifted_end_ = 0;       // DeleteForeign has passed the records before it
 };
 
 }  // namespace ringleader
