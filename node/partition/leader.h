@@ -122,7 +122,8 @@ class PartitionLeader {
   void Proposed(const Turn& turn, const absl::StatusOr<replication::LogPosition>& position);
   void Finish(Batch batch, const data::v1::Response* failure);
 
-  const ReplicaContext context_;
+  WaiterTable waiters_;
+  const ReplicaContext context_;  // the replica's, but with the waiters of this term
   const replication::Term term_;
   const std::shared_ptr<PartitionLeader*> self_;  // callbacks find null after the term
   OrphanedBatches& orphans_;

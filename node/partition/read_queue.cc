@@ -59,7 +59,7 @@ ReadQueue::~ReadQueue() {
   *self_ = nullptr;
   if (queue_ != nullptr) queue_->Drop(*this, ClosedBeforeRead());
   for (auto& [index, read] : reads_) context_.requests.AnswerWaiting(read, ClosedBeforeRead());
-  context_.waiters.DropReads(ClosedBeforeRead());
+  context_.waiters.Drop(ClosedBeforeRead());
 }
 
 void ReadQueue::Execute(const ReplicaPointer& replica, bool leads,

@@ -118,7 +118,7 @@ class AdmittedRequests {
 };
 
 // The parts of a replica that its other components use. The Partition owns them and destroys them
-// last.
+// last. Only a leader's components have `waiters` of their own term.
 struct ReplicaContext {
   const PartitionPlace& place;
   replication::GroupId group = 0;

@@ -16,6 +16,11 @@ RequestStages::Stage StageOfWait(WaitReason reason) {
 
 }  // namespace
 
+WaiterTable::~WaiterTable() {
+  for (const Section& section : sections_)
+    CHECK(section.queues.empty()) << "a blocked request gets no answer";
+}
+
 bool WaiterTable::HasRoomForLease(const std::string& key, const WaitingRequest& waiting) const {
   const Queue* const others = Find(WaitReason::kLease, key);
   const size_t count = others == nullptr ? 0 : others->size();
@@ -102,24 +107,15 @@ std::vector<BlockedRequest> WaiterTable::Expire(WaitReason reason, const std::st
   return ended;
 }
 
-void WaiterTable::Drop(WaitReason reason, const data::v1::Response& why) {
-  for (auto& [key, queue] : std::exchange(Of(reason).queues, {})) {
-    for (BlockedRequest& each : queue) {
-      Uncount(reason, each);
-      requests_.AnswerWaiting(each.request, why);
+void WaiterTable::Drop(const data::v1::Response& why) {
+  for (size_t reason = 0; reason < sections_.size(); ++reason) {
+    for (auto& [key, queue] : std::exchange(sections_[reason].queues, {})) {
+      for (BlockedRequest& each : queue) {
+        Uncount(static_cast<WaitReason>(reason), each);
+        requests_.AnswerWaiting(each.request, why);
+      }
     }
   }
-}
-
-void WaiterTable::DropWrites(const data::v1::Response& why) {
-  using enum WaitReason;
-  for (const WaitReason reason : {kPipeline, kLease, kLock, kReservation, kAttempt})
-    Drop(reason, why);
-}
-
-void WaiterTable::DropReads(const data::v1::Response& why) {
-  Drop(WaitReason::kReadLock, why);
-  Drop(WaitReason::kReadReservation, why);
 }
 
 }  // namespace ringleader

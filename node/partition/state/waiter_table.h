@@ -1,6 +1,9 @@
-// WaiterTable holds the admitted requests of one replica that something blocks, by reason and key
+// WaiterTable holds the admitted requests that something blocks, by reason and key
 // (docs/overload.md). It times their stages, counts them for the node's metric, and ends their
 // waits. Its callers only decide what blocks a request, and what happens to it afterwards.
+//
+// A replica has one table for its reads. Each term's leader has another for its writes, because
+// their conditions point into that leader.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_STATE_WAITER_TABLE_H_
@@ -51,6 +54,10 @@ class WaiterTable {
   // Both outlive it.
   WaiterTable(const PartitionPlace& place, AdmittedRequests& requests)
       : place_(place), requests_(requests) {}
+  // The table must be empty.
+  ~WaiterTable();
+  WaiterTable(const WaiterTable&) = delete;
+  WaiterTable& operator=(const WaiterTable&) = delete;
 
   // Returns false if a write must be refused instead of waiting for the leases of `key`. Admission
   // bounds the other waits.
@@ -66,9 +73,8 @@ class WaiterTable {
   // Removes and returns the requests whose wait has ended, of one key or else of all in their
   // order. Meanwhile, Find shows only those earlier requests of a key that go on waiting.
   std::vector<BlockedRequest> Expire(WaitReason reason, const std::string* key = nullptr);
-  // Answer all writes, or all reads, with `why`.
-  void DropWrites(const data::v1::Response& why);
-  void DropReads(const data::v1::Response& why);
+  // Answers all requests with `why`.
+  void Drop(const data::v1::Response& why);
 
   bool Has(WaitReason reason) const { return !Of(reason).queues.empty(); }
   // Returns null or a queue that is not empty.
@@ -83,7 +89,6 @@ class WaiterTable {
   Section& Of(WaitReason reason) { return sections_[static_cast<size_t>(reason)]; }
   const Section& Of(WaitReason reason) const { return sections_[static_cast<size_t>(reason)]; }
   void Uncount(WaitReason reason, const BlockedRequest& blocked);
-  void Drop(WaitReason reason, const data::v1::Response& why);
 
   const PartitionPlace& place_;
   AdmittedRequests& requests_;

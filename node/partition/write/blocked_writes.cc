@@ -155,7 +155,7 @@ void BlockedWrites::ExecuteParked(BlockedRequest parked, const Instant& now,
 
 void BlockedWrites::Drop(const data::v1::Response& why) {
   if (queue_ != nullptr) queue_->Drop(*this, why);
-  context_.waiters.DropWrites(why);
+  context_.waiters.Drop(why);
   parked_attempts_.clear();
 }
 

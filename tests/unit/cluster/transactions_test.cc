@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "client/routing/incarnation.h"
 #include "common/base/logging.h"
 #include "model/codec/key_codec.h"
 #include "model/item_codec.h"
@@ -83,6 +84,33 @@ class TransactionsTest : public testing::Test {
                                                  request.SerializeAsString())
                                        .value()));
     return response;
+  }
+  static Request Named(Request request, uint64_t call, uint32_t attempt) {
+    request.mutable_call()->set_id_high(call);
+    request.mutable_call()->set_attempt(attempt);
+    return request;
+  }
+  static Request IfUnchanged(Request write, const Response& read) {
+    write.mutable_unchanged()->set_item_version(
+        uint64_t{read.incarnation()} << client::kItemVersionBits | read.item_version());
+    write.mutable_unchanged()->set_read_index(read.read_index());
+    return write;
+  }
+  void RestartLeaderOf(const std::string& id) {
+    const HostId host = world_.LeaderOf(client_->map().FindByToken(TokenOf(id))->id());
+    world_.Kill(host);
+    world_.Start(host);
+    simulation_.RunFor(std::chrono::seconds(10));
+  }
+  // Makes the item the first of its partition.
+  void SplitAt(const std::string& id) {
+    coordinator::v1::SplitPartitionRequest split;
+    split.set_partition(client_->map().FindByToken(TokenOf(id))->id());
+    split.set_token(TokenOf(id));
+    CHECK_OK(world_.administration().Administer<coordinator::v1::AdminResponse>("SplitPartition",
+                                                                                split));
+    simulation_.RunFor(std::chrono::seconds(10));
+    CHECK(!world_.Partitions().contains(split.partition()));
   }
 
   Simulation simulation_{35};
@@ -228,6 +256,89 @@ TEST_F(TransactionsTest, AnAbsentItemThatCameAndWentCountsAsChanged) {
   Execute(DeleteById("bank", id));
   EXPECT_EQ(add_if_unchanged(first), data::v1::ERROR_ITEM_CHANGED);
   EXPECT_EQ(add_if_unchanged(Execute(ReadTransactionOf("bank", {id}))), data::v1::ERROR_NONE);
+}
+
+TEST_F(TransactionsTest, APlainWriteAppliesOnlyToTheVersionThatItNames) {
+  const std::string id = IdIn(1);
+  const Response absent = Execute(ReadTransactionOf("bank", {id})).results(0);
+  ASSERT_EQ(Execute(IfUnchanged(Add(id, 1), absent)).message(), "");
+  Response read = Execute(GetById("bank", id));
+  const Request put = PutJson("bank", absl::StrCat(R"({"id":")", id, R"(","balance":7})"));
+  ASSERT_EQ(Execute(IfUnchanged(put, read)).message(), "");
+  for (const Request& write : {put, Add(id, 1, "balance < :n"), DeleteById("bank", id)}) {
+    EXPECT_EQ(Execute(IfUnchanged(write, read)).error(), data::v1::ERROR_ITEM_CHANGED);
+    EXPECT_EQ(Execute(IfUnchanged(write, absent)).error(), data::v1::ERROR_ITEM_CHANGED);
+  }
+  read = Execute(GetById("bank", id));
+  EXPECT_EQ(Execute(IfUnchanged(GetById("bank", id), read)).error(), data::v1::ERROR_VALIDATION);
+  Response of_other_table = read;
+  of_other_table.set_incarnation(read.incarnation() + 1);
+  EXPECT_EQ(Execute(IfUnchanged(put, of_other_table)).error(), data::v1::ERROR_ITEM_CHANGED);
+  // The version outlasts a split, and the receipt answers a retry that would now find a change.
+  SplitAt(id);
+  ASSERT_EQ(Execute(Named(IfUnchanged(Add(id, 1), read), 1, 2)).message(), "");
+  RestartLeaderOf(id);
+  EXPECT_EQ(Execute(Named(IfUnchanged(Add(id, 1), read), 1, 3)).message(), "");
+  EXPECT_EQ(Balance(id), 8);
+  read = Execute(GetById("bank", id));
+  std::multiset<data::v1::Error> outcomes;
+  for (int racer = 0; racer < 2; ++racer) {
+    client_->Send(IfUnchanged(DeleteById("bank", id), read),
+                  [&outcomes](const Response& response) { outcomes.insert(response.error()); });
+  }
+  simulation_.RunFor(std::chrono::seconds(2));
+  EXPECT_THAT(outcomes, testing::ElementsAre(data::v1::ERROR_NONE, data::v1::ERROR_ITEM_CHANGED));
+  EXPECT_EQ(Execute(IfUnchanged(Add(id, 1), absent)).error(), data::v1::ERROR_ITEM_CHANGED);
+}
+
+// The attempts differ in their amounts, as those of a bucket do in their times of day.
+TEST_F(TransactionsTest, ACallWithoutATokenCommitsOnceThroughANewLeaderAndASplit) {
+  std::string home = IdIn(1);
+  std::string near = IdIn(1, 1);
+  if (TokenOf(near) < TokenOf(home)) std::swap(home, near);
+  const std::string far = IdIn(3);
+  const auto attempt = [&](const std::string& written, uint32_t number) {
+    return Named(WriteTransaction({CheckById("bank", home, "NOT balance = :n", -1),
+                                   Add(written, written == near ? number : 1)}),
+                 TokenOf(written), number);
+  };
+  const uint64_t before = Execute(Add(home, 1)).item_version();
+  const Response whole = Execute(attempt(near, 3));
+  EXPECT_EQ(whole.item_version(), Execute(GetById("bank", near)).item_version());
+  EXPECT_LE(whole.item_version(), before + 2);
+  int successes = 0;
+  for (const uint32_t number : {3, 2, 4}) {
+    client_->Send(attempt(far, number), [&successes](const Response& response) {
+      successes += response.error() == data::v1::ERROR_NONE ? 1 : 0;
+    });
+  }
+  simulation_.RunFor(std::chrono::seconds(3));
+  EXPECT_EQ(successes, 3);
+  for (const uint32_t number : {2, 5, 6}) {
+    if (number == 5) RestartLeaderOf(home);
+    if (number == 6) SplitAt(near);
+    for (const std::string& written : {near, far})
+      EXPECT_EQ(Execute(attempt(written, number)).message(), "");
+    EXPECT_EQ(std::pair(Balance(near), Balance(far)), std::pair(int64_t{3}, int64_t{1})) << number;
+  }
+}
+
+// The write's condition in the WaiterTable points into the leader of its term.
+TEST_F(TransactionsTest, TheEndOfATermAnswersTheWritesThatWaitInIt) {
+  const std::string id = IdIn(2);
+  const uint64_t partition = client_->map().FindByToken(TokenOf(id))->id();
+  const HostId leader = world_.LeaderOf(partition);
+  ASSERT_EQ(SendToLeader(StepFor(id, Step::KIND_PREPARE)).error(), data::v1::ERROR_NONE);
+  std::vector<HostId> followers = world_.Hosts(MachineKind::kNode);
+  std::erase(followers, leader);
+  for (const HostId host : followers) world_.Pause(host);
+  Request write = Add(id, 100);
+  write.mutable_route()->set_partition(partition);
+  EXPECT_EQ(world_.Ask(leader, write).value().message(), "leadership of the partition ended");
+  for (const HostId host : followers) world_.Resume(host);
+  simulation_.RunFor(std::chrono::seconds(10));
+  EXPECT_EQ(Execute(Add(id, 10)).message(), "");
+  EXPECT_EQ(Balance(id), 10);
 }
 
 TEST_F(TransactionsTest, LimitsAndMistakesAreRefused) {
