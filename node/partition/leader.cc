@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "client/protocol/call_attempts.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
@@ -17,6 +18,15 @@ namespace {
 
 data::v1::Response PartitionIsSplitting() {
   return ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the partition is splitting");
+}
+
+// A caller that takes a refusal as final sends the write again as a new call. No copy of this or an
+// earlier attempt may apply after that, so the refusal needs a receipt. A router may repeat the
+// same attempt after a full queue.
+bool IsFinalRefusal(const data::v1::Call& call, const data::v1::Response& response) {
+  return response.error() == data::v1::ERROR_RESOURCE_EXHAUSTED &&
+         response.throttling() != data::v1::THROTTLING_TABLE_QUEUE && call.refusal_is_final() &&
+         call.attempt() > client::kCollidingFirstAttempt;
 }
 
 }  // namespace
@@ -183,7 +193,7 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
   CapacityLimits* const capacity = waiting.is_expiry ? nullptr : context_.CapacityOf(request);
   if (capacity != nullptr) {
     if (auto refusal = capacity->CheckWrite(table->schema))
-      return Throttle(std::move(waiting), *std::move(refusal));
+      return Dispatch(std::move(waiting), {.response = *std::move(refusal)}, 0);
     request.set_wants_capacity(true);
   }
   uint64_t seen_batch = 0;
@@ -210,7 +220,7 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
   }
   if (evaluation->kind == Evaluation::Kind::kEffect) {
     if (sender_.IsBacklogFull() && evaluation->ChangesGlobalIndex())
-      return Throttle(std::move(waiting), sender_.BacklogFull());
+      return Dispatch(std::move(waiting), {.response = sender_.BacklogFull()}, 0);
     const std::string& key = evaluation->mutations.front().key;
     const bool skips_gate = MUTANT("replicated-skips-gate") && request.has_stamp();
     if (const auto blocked = skips_gate ? std::nullopt : leases_.EnterGate(key)) {
@@ -221,17 +231,6 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
   }
   if (capacity != nullptr) capacity->ChargeWrite(table->schema, evaluation->response.capacity(), 1);
   Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
-}
-
-// A caller that takes the refusal as final sends the write again as a new call. An earlier attempt
-// must not apply after that, so the refusal needs a receipt.
-void PartitionLeader::Throttle(WaitingRequest waiting, data::v1::Response refusal) {
-  const data::v1::Call& call = waiting.pending.request.call();
-  if (!call.refusal_is_final() || call.attempt() <= 1)
-    return context_.requests.AnswerWaiting(waiting, std::move(refusal));
-  refusal.set_is_final(true);
-  Dispatch(std::move(waiting), {.kind = Evaluation::Kind::kNothing, .response = std::move(refusal)},
-           0);
 }
 
 absl::StatusOr<Evaluation> PartitionLeader::EvaluateItemWrite(const WaitingRequest& waiting,
@@ -331,6 +330,10 @@ void PartitionLeader::Maintain(const Turn& turn) {
 
 void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch) {
   AdmittedRequests& requests = context_.requests;
+  if (IsFinalRefusal(waiting.pending.request.call(), evaluation.response)) {
+    evaluation.kind = Evaluation::Kind::kNothing;
+    evaluation.response.set_is_final(true);
+  }
   if (evaluation.kind != Evaluation::Kind::kRefused &&
       !requests.AdmitAnswer(evaluation.response, &waiting)) {
     return requests.AnswerWaiting(waiting, requests.NoWrites());

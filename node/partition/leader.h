@@ -116,7 +116,6 @@ class PartitionLeader {
   LeaderParts::Poster MakePoster();
   void AdvanceIndexes();
   void Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch);
-  void Throttle(WaitingRequest waiting, data::v1::Response refusal);
   void OpenParked();
   WritePipeline::OnProposed ProposalCallback(const std::shared_ptr<OrphanedBatches>& orphans);
   void Proposed(const Turn& turn, const absl::StatusOr<replication::LogPosition>& position);

@@ -106,7 +106,7 @@ void TransactionHome::Execute(WaitingRequest waiting) {
   Running running{std::move(waiting), std::move(transaction), plan.limits, digest, home,
                   context_.Now(),     std::move(prepare),     plan.tables};
   if (auto refusal = CheckCapacity(running))
-    return context_.requests.AnswerWaiting(running.waiting, *std::move(refusal));
+    return leader_.dispatch(std::move(running.waiting), {.response = *std::move(refusal)}, 0);
   Start(std::move(running));
 }
 
@@ -413,6 +413,8 @@ void TransactionHome::Conclude(const std::string& attempt) {
   if (DecidesTransaction(running.response.error())) {
     CountTransaction(context_, running.response);
     leader_.dispatch(std::move(running.waiting), Unchanging(std::move(running.response)), 0);
+  } else if (running.response.error() == data::v1::ERROR_RESOURCE_EXHAUSTED) {
+    leader_.dispatch(std::move(running.waiting), {.response = std::move(running.response)}, 0);
   } else {
     context_.requests.AnswerWaiting(running.waiting, std::move(running.response));
   }

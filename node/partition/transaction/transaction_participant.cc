@@ -187,7 +187,7 @@ bool TransactionParticipant::PassGate(WaitingRequest& waiting, const Evaluated& 
         << "a transaction passes a lock";
     if (!Writes(action)) continue;
     if (leader_.indexes.IsBacklogFull() && action.ChangesGlobalIndex()) {
-      context_.requests.AnswerWaiting(waiting, leader_.indexes.BacklogFull());
+      leader_.dispatch(std::move(waiting), {.response = leader_.indexes.BacklogFull()}, 0);
       return false;
     }
     std::optional<std::string> key = leader_.leases.EnterGate(action.key());

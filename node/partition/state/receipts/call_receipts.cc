@@ -68,10 +68,12 @@ std::optional<CallAttempt> CallToRecord(const data::v1::Request& request,
   const auto is_conflict = [](const data::v1::Response& response) {
     return response.error() == data::v1::ERROR_TRANSACTION_CONFLICT;
   };
-  if (request.has_transact_write() && outcome.error() != data::v1::ERROR_TRANSACTION_CANCELED &&
-      (outcome.error() != data::v1::ERROR_NONE ||
-       !request.transact_write().request_token().empty() || MUTANT("no-receipt-of-a-commit"))) {
-    return std::nullopt;
+  if (request.has_transact_write()) {
+    const bool is_recorded =
+        outcome.error() == data::v1::ERROR_NONE
+            ? request.transact_write().request_token().empty() && !MUTANT("no-receipt-of-a-commit")
+            : outcome.error() == data::v1::ERROR_TRANSACTION_CANCELED || outcome.is_final();
+    if (!is_recorded) return std::nullopt;
   }
   if (request.call().attempt() >= client::kUncountedAttempt &&
       (is_conflict(outcome) || std::ranges::any_of(outcome.results(), is_conflict))) {
