@@ -18,6 +18,8 @@ namespace ringleader::dynamodb {
 namespace {
 
 constexpr absl::string_view kFinalRefusalPayload = "ringleader.dynamodb/final-refusal";
+// An HTTP library or a proxy may have sent this attempt twice.
+constexpr uint32_t kSoundFirstAttempt = client::kCollidingFirstAttempt + 1;
 
 // Reads "amz-sdk-request: attempt=2; max=3", or PHP's "aws-sdk-retry: 1/25", which counts from 0.
 // Returns 0 without either.
@@ -72,6 +74,9 @@ void SdkCall::Name(data::v1::Request& write) const {
 // Only a token recognizes a commit. It would drop the second of two calls whose ids have collided.
 void SdkCall::NameTransaction(data::v1::Request& write) const {
   Name(write);
+  // A throttled first attempt is reported as canceled, so no copy of it may apply.
+  if (attempt_ == kSoundFirstAttempt && !is_retry_)
+    write.mutable_call()->set_refusal_is_final(true);
   if (attempt_ > client::kCollidingFirstAttempt && write.transact_write().request_token().empty() &&
       !MUTANT("transaction-needs-its-token")) {
     write.mutable_transact_write()->set_request_token(
@@ -84,9 +89,8 @@ void SdkCall::NameInBatch(data::v1::Request& write, size_t position) const {
   if (attempt_ == 0) return;
   Name(write);
   if (!MUTANT("batch-shares-its-id")) write.mutable_call()->set_id_low(id_low_ + position);
-  if (!is_retry_) return;
-  write.mutable_call()->set_refusal_is_final(true);
-  write.set_is_patient(true);
+  if (is_retry_ || attempt_ == kSoundFirstAttempt) write.mutable_call()->set_refusal_is_final(true);
+  if (is_retry_) write.set_is_patient(true);
 }
 
 bool SdkCall::LeavesOpen(const absl::Status& error) const {

@@ -148,16 +148,22 @@ class FaultsTest(unittest.TestCase):
             self.assertEqual(call.retry(), outcome)
             self.assertEqual(item_of(cluster, table)["n"], {"N": "2"})
 
-    def test_an_item_that_a_retry_leaves_unprocessed_is_not_applied_by_the_first_attempt(self):
+    def test_a_write_that_was_reported_as_throttled_is_not_applied_by_a_late_first_attempt(self):
         with ThrottledCluster(partitions=1) as cluster:
             full, free = cluster.create_provisioned(**units(writes=1)), cluster.create_table("id")
             cluster.use_up_writes(full)
             put = [{"PutRequest": {"Item": strings(id="a")}}]
             call = Call(cluster, "BatchWriteItem", RequestItems={full: put, free: put})
             self.assertEqual(call.attempt(2)["UnprocessedItems"], {full: put})
+            resent = Call(cluster, "BatchWriteItem", RequestItems={full: put, free: put})
+            self.assertEqual(resent.attempt(1)["UnprocessedItems"], {full: put})
+            canceled = Call(cluster, "TransactWriteItems",
+                            TransactItems=[{"Put": {"TableName": full, "Item": strings(id="a")}}])
+            self.assertEqual(canceled.attempt(1), "TransactionCanceledException")
             cluster.call("UpdateTable", TableName=full, BillingMode="PAY_PER_REQUEST")
             cluster.repeat_until("", "PutItem", TableName=full, Item=strings(id=KEYS[0]))
-            call.attempt(1)
+            for late in (call, resent, canceled):
+                late.attempt(1)
             self.assertIsNone(item_of(cluster, full))
             self.assertEqual(call.attempt(3)["UnprocessedItems"], {})
 
