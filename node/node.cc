@@ -375,7 +375,10 @@ void Node::Maintain() {
   guard_->Maintain();
   if (agent_ != nullptr && guard_->TakeSuspension())
     agent_->RegisterAgain("this node was suspended");
-  if (agent_ != nullptr) contact_->Maintain(agent_->ContactLasted());
+  if (agent_ != nullptr) {
+    contact_->Maintain(agent_->ContactLasted());
+    contact_->RenewContact(background_.time, [this] { return agent_->KnownCoordinators(); });
+  }
   if (links_ != nullptr) contact_->YieldTo(links_->MajorityWithSmallPackets());
   OpenGateIfAllowed();
   MaintainPartitions();

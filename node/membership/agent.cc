@@ -82,11 +82,16 @@ std::shared_ptr<Call> Agent::Open(absl::string_view method, Duration timeout, Ev
       std::make_unique<Handler>(self_, executor_, generation_, std::move(events)));
 }
 
-std::string Agent::NextCoordinator() {
+std::vector<std::string> Agent::KnownCoordinators() const {
   std::vector<std::string> known = options_.coordinators;
   for (const std::string& learned : host_.coordinators()) {
     if (std::find(known.begin(), known.end(), learned) == known.end()) known.push_back(learned);
   }
+  return known;
+}
+
+std::string Agent::NextCoordinator() {
+  const std::vector<std::string> known = KnownCoordinators();
   if (!failed_addresses_.empty() &&
       known[next_coordinator_ % known.size()] == failed_addresses_.back())
     ++next_coordinator_;

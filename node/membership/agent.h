@@ -92,6 +92,8 @@ class Agent {
   const std::string& refused() const { return refused_; }
   // Returns the time from the first to the last directive of this stream, or 0 if they have ceased.
   Duration ContactLasted() const;
+  // Returns the addresses from the options, and those that the node has learned.
+  std::vector<std::string> KnownCoordinators() const;
 
  private:
   class Handler;

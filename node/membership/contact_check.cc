@@ -1,6 +1,7 @@
 #include "node/membership/contact_check.h"
 
 #include "common/base/logging.h"
+#include "common/net/probe_call.h"
 #include "common/net/unary_server.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
@@ -17,6 +18,9 @@ constexpr Duration kPeerContactMin = std::chrono::seconds(4);
 constexpr Duration kCutOffAfter = std::chrono::seconds(5);
 constexpr Duration kContactQuestionPeriod = std::chrono::seconds(1);
 constexpr Duration kContactAnswersAwaited = std::chrono::milliseconds(300);
+// Directives arrive every second, and KeptKeyReaper takes 1.75 s without news for an outage.
+constexpr Duration kCoordinatorsProbedAfter = std::chrono::milliseconds(1200);
+constexpr Duration kCoordinatorProbePause = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -31,6 +35,23 @@ void ContactCheck::Maintain(Duration contact) {
     asked_ = now;
     pause_ = kContactQuestionPeriod;
     AskPeers();
+  }
+}
+
+void ContactCheck::RenewContact(CheckedTime& time,
+                                absl::FunctionRef<std::vector<std::string>()> coordinators) {
+  const Instant now = clock_.Now();
+  if (time.HadContactWithin(kCoordinatorsProbedAfter) ||
+      WaiterElapsed(probed_, now) < kCoordinatorProbePause) {
+    return;
+  }
+  probed_ = now;
+  for (const std::string& address : coordinators()) {
+    client_.Call(address, kProbeMethod, ProbeRequest(/*is_large=*/false),
+                 {.timeout = kProbeTimeout, .connection = kQuietProbeConnection},
+                 [&time](const absl::StatusOr<std::string>& answer) {
+                   if (IsProbeAnswer(answer.status())) time.NoteContact();
+                 });
   }
 }
 
