@@ -156,14 +156,8 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
 
   void Add(data::v1::Page& page, const ScanStep& step) {
     data::v1::Page& total = *result_.mutable_page();
-    uint64_t returned_bytes = 0;
-    for (std::string& item : *page.mutable_items()) {
-      returned_bytes += item.size();
-      total.add_items(std::move(item));
-    }
-    // A node of an older version doesn't tell what it has scanned.
-    const uint64_t bytes = page.scanned_bytes() > 0 ? page.scanned_bytes() : returned_bytes;
-    total.set_scanned_bytes(total.scanned_bytes() + bytes);
+    for (std::string& item : *page.mutable_items()) total.add_items(std::move(item));
+    total.set_scanned_bytes(total.scanned_bytes() + page.scanned_bytes());
     total.set_fetched_units(total.fetched_units() + page.fetched_units());
     total.set_count(total.count() + page.count());
     total.set_scanned_count(total.scanned_count() + page.scanned_count());

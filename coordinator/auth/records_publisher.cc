@@ -153,7 +153,6 @@ bool RecordsPublisher::UpdateCatalog() {
   AccessCatalog catalog;
   catalog.set_map_version(published_.catalog().map_version());
   catalog.set_highest_id(published_.catalog().highest_id());
-  catalog.set_cluster_version(metadata.cluster_version());  // release 0.11.0 reads it
   const auto region = metadata.jobs().records().find(jobs::kRegionNameKey);
   if (region != metadata.jobs().records().end()) catalog.set_region(region->second.value());
   for (const auto& [id, record] : metadata.tables()) AddCatalogTable(record.table(), catalog);

@@ -179,7 +179,7 @@ v1::SharedVerdict Director::ShareVerdict() const { return verdict_->Share(clock_
 void Director::PublishBarredNodes() {
   if (std::exchange(published_barred_, verdict_->barred()) == verdict_->barred()) return;
   for (auto& [number, watcher] : watchers_) watcher.greeted = false;
-  if (followed_version_ != 0) follow_map_(MapSince(followed_version_, /*takes_splits=*/true));
+  if (followed_version_ != 0) follow_map_(MapSince(followed_version_));
 }
 
 void Director::ActSoon() {
@@ -575,18 +575,17 @@ void Director::Watch(uint64_t watcher, std::shared_ptr<Call> call,
   Watcher& added = watchers_[watcher] = {.call = std::move(call),
                                          .sent_version = request.have_version(),
                                          .since = now,
-                                         .last_sent = now,
-                                         .takes_splits = request.takes_splits()};
+                                         .last_sent = now};
   // A new client can send nothing before it has the map, so it must not wait for the next tick.
   if (store_.is_settled() && added.sent_version <= metadata.version() &&
-      added.call->Send(MapSince(added.sent_version, added.takes_splits).SerializeAsString())) {
+      added.call->Send(MapSince(added.sent_version).SerializeAsString())) {
     added.sent_version = metadata.version();
     added.greeted = true;
   }
 }
 
-v1::MapUpdate Director::MapSince(uint64_t version, bool takes_splits) const {
-  v1::MapUpdate update = store_.metadata().MapSince(version, takes_splits);
+v1::MapUpdate Director::MapSince(uint64_t version) const {
+  v1::MapUpdate update = store_.metadata().MapSince(version);
   for (std::string& address : Addresses()) update.add_coordinators(std::move(address));
   update.mutable_barred_nodes()->Add(published_barred_.begin(), published_barred_.end());
   update.set_time_us(clock_.WallMicros());
@@ -597,7 +596,7 @@ void Director::TellFollower() {
   const Metadata& metadata = store_.metadata();
   if (!follow_map_ || !metadata.formed() || !store_.is_settled() || store_.is_outdated()) return;
   if (metadata.version() <= followed_version_) return;
-  follow_map_(MapSince(followed_version_, /*takes_splits=*/true));
+  follow_map_(MapSince(followed_version_));
   followed_version_ = metadata.version();
 }
 
@@ -621,16 +620,15 @@ void Director::TellWatchers() {
   EndStaleWatches(now);
   if (watchers_.empty() || !store_.is_settled() || store_.is_outdated()) return;
   const Metadata& metadata = store_.metadata();
-  std::map<std::pair<uint64_t, bool>, std::string> updates;  // by the arguments of MapSince
+  std::map<uint64_t, std::string> updates;  // by the version that they follow
   for (auto& [number, watcher] : watchers_) {
     const bool due = WaiterElapsed(watcher.last_sent, now) >= options_.watch_keepalive;
     if (watcher.greeted && watcher.sent_version == metadata.version() && !due) continue;
     // One that reads slowly gets everything in between at once, later. One that knows more than
     // this coordinator has seen waits for it to follow.
     if (watcher.call->queued_bytes() > 0 || watcher.sent_version > metadata.version()) continue;
-    std::string& bytes = updates[{watcher.sent_version, watcher.takes_splits}];
-    if (bytes.empty())
-      bytes = MapSince(watcher.sent_version, watcher.takes_splits).SerializeAsString();
+    std::string& bytes = updates[watcher.sent_version];
+    if (bytes.empty()) bytes = MapSince(watcher.sent_version).SerializeAsString();
     if (!watcher.call->Send(bytes)) continue;
     watcher.sent_version = metadata.version();
     watcher.greeted = true;

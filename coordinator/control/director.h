@@ -168,7 +168,6 @@ class Director {
     bool greeted = false;
     Instant since;
     Instant last_sent;
-    bool takes_splits = false;
   };
 
   void Tick();
@@ -191,7 +190,7 @@ class Director {
   void TellFollower();
   void EndStaleWatches(const Instant& now);
   void TellWatchers();
-  v1::MapUpdate MapSince(uint64_t version, bool takes_splits) const;
+  v1::MapUpdate MapSince(uint64_t version) const;
   // Returns the addresses that clients and nodes should use.
   std::vector<std::string> Addresses() const;
   void FollowRoster();

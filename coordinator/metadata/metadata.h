@@ -119,8 +119,7 @@ class Metadata {
 
   // What changed since `have_version`, or everything if that is 0 or too long ago. Without the
   // coordinators' addresses, which are metadata only once the members have changed.
-  // A split also takes everything, unless the receiver `takes_splits`.
-  v1::MapUpdate MapSince(uint64_t have_version, bool takes_splits = false) const;
+  v1::MapUpdate MapSince(uint64_t have_version) const;
 
   // The same value has the same image, and the image the same value.
   v1::MetadataImage Image() const;

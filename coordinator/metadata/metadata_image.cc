@@ -11,14 +11,12 @@ const v1::NodeRecord* Metadata::FindNode(uint64_t node) const {
   return found == nodes_.end() ? nullptr : &found->second;
 }
 
-v1::MapUpdate Metadata::MapSince(uint64_t have_version, bool takes_splits) const {
+v1::MapUpdate Metadata::MapSince(uint64_t have_version) const {
   v1::MapUpdate update;
   update.set_formation(plan_.formation());
   update.set_version(version_);
   update.set_cluster_version(cluster_version_);
-  const auto is_new = [&](const auto& each) { return each.second.map_version() > have_version; };
-  const bool complete = (!takes_splits && std::ranges::any_of(splits_, is_new)) ||
-                        have_version == 0 || have_version > version_ ||
+  const bool complete = have_version == 0 || have_version > version_ ||
                         have_version < removed_before_ || !catalog_.KnowsChangesSince(have_version);
   const uint64_t since = complete ? 0 : have_version;
   update.set_complete(complete);
@@ -33,7 +31,7 @@ v1::MapUpdate Metadata::MapSince(uint64_t have_version, bool takes_splits) const
   }
   catalog_.AddChangesSince(since, update);
   for (const auto& each : splits_) {
-    if (complete || is_new(each)) *update.add_splits() = each.second;
+    if (complete || each.second.map_version() > have_version) *update.add_splits() = each.second;
   }
   return update;
 }

@@ -4,18 +4,22 @@
 #include <iostream>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/errors.h"
 #include "client/protocol/table_description.h"
+#include "client/routing/paged_scan.h"
 #include "common/base/status.h"
 #include "ctl/frame/interruption.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/progress_bar.h"
 #include "ctl/transfer/export.h"
 #include "ctl/transfer/export_file.h"
-#include "ctl/transfer/partition_scanner.h"
 #include "ctl/transfer/snapshot_reader.h"
+#include "jobs/snapshot/page_merger.h"
+#include "model/codec/key_codec.h"
 #include "model/item_codec.h"
 #include "model/large_items.h"
 
@@ -109,21 +113,73 @@ class TableExport {
                                                   may_scan ? kEventualHint : ""));
   }
 
+  // It needs no metadata leader, and only the right to scan the table.
+  absl::StatusOr<model::TableSchema> FindSchema() {
+    const std::string& table = arguments_.table;
+    std::optional<model::TableSchema> schema;
+    const auto look = [&table, &schema](client::RequestSender& router) {
+      if (const client::MapTable* found = router.map().FindTable(table)) schema = found->schema;
+    };
+    connection_.RunAndWait(look);
+    if (!schema.has_value()) {
+      RETURN_IF_ERROR(NamingTable(connection_.Scan(table, {.limit = 1}).status(), table));
+      connection_.AwaitMapWhere(
+          std::chrono::milliseconds(context_.timeout_ms),
+          [table](const client::ClusterMap& map) { return map.FindTable(table) != nullptr; });
+      connection_.RunAndWait(look);
+    }
+    if (schema.has_value()) return *std::move(schema);
+    return MakeError(ErrorKind::kUnavailable, "the cluster map does not show the table yet");
+  }
+
+  // Adds the page's items to `digest_`, so two scans with equal items add the same.
+  absl::Status ReadPage(const model::TableSchema& schema, client::PagedScan scan,
+                        PartitionPage& page) {
+    RETURN_IF_ERROR(Interruption::Check());
+    data::v1::Request request = scan.Next();
+    request.clear_unmetered();
+    request.mutable_route()->set_partition(page.partition);
+    if (arguments_.is_eventual)
+      request.mutable_scan()->set_consistency(data::v1::CONSISTENCY_EVENTUAL);
+    data::v1::Response response = std::move(connection_.ExecuteAndWait({request}).front());
+    RETURN_IF_ERROR(client::StatusOfResponse(response));
+    for (const std::string& item : scan.Take(std::move(response))) {
+      ASSIGN_OR_RETURN(page.items.emplace_back(), model::DecodeItem(item));
+      digest_ += model::Xxh64(item, /*seed=*/0);
+    }
+    if (scan.is_done) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const std::string position, snapshot::PositionOf(schema, scan.after));
+    page.next = {model::TokenInKey(position), scan.after};
+    return absl::OkStatus();
+  }
+
   // Without --eventual, the scan counts only if a second one finds the same items.
   absl::Status Scan() {
-    ASSIGN_OR_RETURN(const model::TableSchema schema,
-                     FindScannedSchema(context_, connection_, arguments_.table));
+    ASSIGN_OR_RETURN(const model::TableSchema schema, FindSchema());
     RETURN_IF_ERROR(Open(schema));
     ExportOptions options;
     options.timeout = std::chrono::milliseconds(context_.timeout_ms);
     options.brief_timeout = std::min(options.brief_timeout, options.timeout);
-    PartitionScanner first(connection_, schema, arguments_.is_eventual);
-    PartitionScanner second = first;
-    ExportResult result =
-        ExportTable(options, std::ref(first), std::bind_front(&TableExport::Write, this));
+    size_t partitions = 0;
+    const ScanPartition scan = [&](const ScanPosition& from, std::chrono::milliseconds timeout) {
+      PartitionPage page;
+      connection_.RunAndWait([&](client::RequestSender& router) {
+        const coordinator::v1::Partition& partition = *router.map().FindByToken(from.token);
+        page = {partition.id(), partition.last_token()};
+        partitions = router.map().partitions().size();
+      });
+      page.status = ReadPage(schema,
+                             {.table = schema.id,
+                              .after = from.after,
+                              .timeout_ms = static_cast<uint32_t>(timeout.count())},
+                             page);
+      return page;
+    };
+    ExportResult result = ExportTable(options, scan, std::bind_front(&TableExport::Write, this));
+    const uint64_t first_digest = std::exchange(digest_, 0);
     const bool verifies = !arguments_.is_eventual && result.status.ok() && result.missing.empty();
     if (verifies) {
-      result = ExportTable(options, std::ref(second),
+      result = ExportTable(options, scan,
                            [](const std::vector<model::Item>&) { return absl::OkStatus(); });
     }
     if (!result.status.ok()) {
@@ -134,10 +190,10 @@ class TableExport {
     if (!result.missing.empty()) {
       return MakeError(
           ErrorKind::kUnavailable,
-          absl::StrCat(MissingText(result, first.partitions()), "\n", file_->EndIncomplete(items_),
+          absl::StrCat(MissingText(result, partitions), "\n", file_->EndIncomplete(items_),
                        "; `ringctl health` lists the problems"));
     }
-    if (!verifies || first.digest() == second.digest()) return absl::OkStatus();
+    if (!verifies || first_digest == digest_) return absl::OkStatus();
     return MakeError(ErrorKind::kConflict,
                      absl::StrCat("the table was written to during an export without a snapshot; ",
                                   file_->Outcome(), kEventualHint));
@@ -150,6 +206,7 @@ class TableExport {
   std::optional<ExportFile> file_;
   ProgressBar bar_;
   uint64_t items_ = 0;
+  uint64_t digest_ = 0;
 };
 
 absl::Status RunExport(const Context& context, const ExportArguments& arguments) {

@@ -46,13 +46,11 @@ class ScalingTest : public CatalogFixture {
 
 TEST_F(ScalingTest, ASplitReplacesItsParentInACompleteMapAndInTheImage) {
   FormAt(replay::kSplits.version);
-  const uint64_t before = metadata_.version();
   EXPECT_EQ(FinishSplit(1, UINT64_MAX).error, v1::ERROR_INVALID);
   ASSERT_TRUE(FinishSplit(1, 100).ok());
   EXPECT_EQ(FinishSplit(1, 100).error, v1::ERROR_CONFLICT);
   metadata_ = Metadata::FromImage(metadata_.Image()).value();
-  const v1::MapUpdate map = metadata_.MapSince(before);
-  EXPECT_TRUE(map.complete());
+  const v1::MapUpdate map = metadata_.MapSince(0);
   ASSERT_EQ(map.partitions_size(), 3);
   EXPECT_EQ(map.partitions(1).last_token(), 99U);
   EXPECT_EQ(map.partitions(2).first_token(), 100U);
@@ -61,14 +59,13 @@ TEST_F(ScalingTest, ASplitReplacesItsParentInACompleteMapAndInTheImage) {
   EXPECT_EQ(FinishSplit(3, 50).id, 5U);
 }
 
-TEST_F(ScalingTest, SplitsReachANewClientAsChangesAndAnOlderOneAsAWholeMap) {
+TEST_F(ScalingTest, SplitsReachAClientAsChanges) {
   FormAt(replay::kTrimmedRecords.version);
   client::ClusterMap map;
   ASSERT_TRUE(map.Apply(metadata_.MapSince(0)).ok());
   ASSERT_TRUE(FinishSplit(1, 100).ok());
   ASSERT_TRUE(FinishSplit(3, 50).ok());
-  EXPECT_TRUE(metadata_.MapSince(map.version()).complete());
-  const v1::MapUpdate change = metadata_.MapSince(map.version(), /*takes_splits=*/true);
+  const v1::MapUpdate change = metadata_.MapSince(map.version());
   EXPECT_EQ(change.partitions_size(), 3);
   ASSERT_TRUE(map.Apply(change).ok());
   EXPECT_EQ(map.partitions().size(), 4U);
@@ -101,7 +98,7 @@ TEST_F(ScalingTest, TheRecordOfASplitEndsWhenNothingNeedsIt) {
   command.set_forget_split(1);
   ASSERT_TRUE(metadata_.Apply(command).ok());
   EXPECT_EQ(metadata_.splits().size(), 1U);
-  EXPECT_TRUE(metadata_.MapSince(before, /*takes_splits=*/true).complete());
+  EXPECT_TRUE(metadata_.MapSince(before).complete());
 }
 
 TEST_F(ScalingTest, ANodeWithoutTheChildrenKeepsTheParentWhileOneHasNoLeader) {
