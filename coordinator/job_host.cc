@@ -47,6 +47,7 @@ std::vector<jobs::Kind> KindsOfJob(Coordinator& coordinator, const JobStores& st
   backup::BackupOptions options{stores.location, stores.backups.get(), stores.s3.get()};
   access::Authorizer* authorizer = nullptr;
   options.limits = stores.limits;
+  options.place = stores.place;
   options.leads = [&coordinator] { return coordinator.store().leads(); };
   options.read_keys = [master_keys, others = stores.key_files] {
     return ReadBackupKeys(master_keys, others);

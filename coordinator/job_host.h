@@ -25,6 +25,7 @@ struct JobStores {
   std::shared_ptr<triggers::TriggerTargets> trigger_targets;
   regions::RegionOptions regions;
   backup::JobLimits limits;
+  uint32_t place = 0;  // BackupOptions::place
 };
 
 class JobHost {

@@ -149,6 +149,14 @@ absl::StatusOr<std::string> DirectoryIdOf(const std::string& directory) {
   return absl::StrCat(path, ", inode ", found.st_ino);
 }
 
+// Two processes with the same result cannot listen at the same address at once.
+uint32_t PlaceOfProcess() {
+  std::error_code error;  // a kernel without network namespaces
+  const std::string network = std::filesystem::read_symlink("/proc/self/ns/net", error).string();
+  const std::string boot = SystemClock().BootId();
+  return boot.empty() ? static_cast<uint32_t>(SystemEntropy()) : crc32c::Value(boot + network);
+}
+
 CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
   CoordinatorOptions options;
   options.cluster = settings.cluster;
@@ -326,6 +334,7 @@ absl::Status Process::Prepare() {
   auto stores = settings.outside.Open();
   RETURN_IF_ERROR(AsUsage(stores.status()));
   parts.stores = *std::move(stores);
+  parts.stores.place = PlaceOfProcess();
   if (!settings.region.empty())
     RETURN_IF_ERROR(Annotate(regions::ValidateRegionName(settings.region), "--region"));
   parts.stores.regions = {settings.region, DialRegion};

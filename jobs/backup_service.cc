@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
+#include "jobs/snapshot/page_merger.h"
 #include "model/error_cause.h"
 #include "model/item_codec.h"
 
@@ -13,10 +14,15 @@ namespace ringleader::backup {
 namespace {
 
 constexpr Duration kOpenRetryPause = std::chrono::seconds(1);
+constexpr int kTokenReadsPerPeriod = 20;  // while a new process watches the token
 constexpr Duration kOpenAlarmAfter = std::chrono::seconds(15);
 // A call is answered within this time, so that its caller learns the cause before it gives up.
 constexpr Duration kCallDeadline = std::chrono::seconds(4);
+constexpr absl::string_view kCallIsLate = "the call is taking long, and may still have its effect";
 constexpr int kWaitingCallsMax = 256;
+constexpr int kOwnThreadsMax = 4;  // of each name; a page takes up to 10 MiB
+// The result of a snapshot's late call waits this long for the repeated request.
+constexpr Duration kLateResultKeptFor = std::chrono::seconds(10);
 
 constexpr auto kMethods = std::to_array<BackupMethod>({
     {"CreateBackup", CreateBackup, LocationUse::kRequired},
@@ -192,23 +198,33 @@ async::Task<> BackupService::RenewTokens() {
     async::Future<absl::StatusOr<std::string>> renewed =
         term_.runtime.RunBlocking("job-token", std::bind_front(&JobSession::RenewToken, session_));
     const absl::StatusOr<std::string> obstacle = co_await renewed;
-    if (obstacle.ok() || is_first) TakeVerdict(obstacle.value_or(""));
-    co_await term_.runtime.Sleep(process_.options.limits.token_period);
+    if (obstacle.ok() || is_first || watches_token_) TakeVerdict(obstacle.value_or(""));
+    const Duration period = process_.options.limits.token_period;
+    co_await term_.runtime.Sleep(watches_token_ ? period / kTokenReadsPerPeriod : period);
   }
 }
 
+// The watch ends by itself within seconds, so it is only a warning.
 void BackupService::TakeVerdict(const std::string& obstacle) {
-  if (std::exchange(summary_.alarm, obstacle).empty() && !obstacle.empty()) LogError(obstacle);
+  watches_token_ = obstacle == kWatchingToken;
+  const std::string alarm = watches_token_ ? "" : obstacle;
+  if (std::exchange(summary_.alarm, alarm).empty() && !alarm.empty()) LogError(alarm);
   term_.clearance.Set(obstacle);
   Publish();
 }
 
 // The alarms are derived at each request, so they need none of the jobs' threads.
 void BackupService::Publish() {
-  summary_.collect = std::bind_front(CollectBackups, &process_, session_, !summary_.alarm.empty());
+  summary_.collect = std::bind_front(CollectBackups, &process_, session_,
+                                     watches_token_ || !summary_.alarm.empty());
   summary_.find_warnings = [&process = process_, &clock = term_.runtime.clock(), session = session_,
-                            began = began_, error = open_error_]() -> std::vector<std::string> {
-    if (session != nullptr) return session->Alarms();
+                            began = began_, error = open_error_,
+                            watches = watches_token_]() -> std::vector<std::string> {
+    if (session != nullptr) {
+      std::vector<std::string> warnings = session->Alarms();
+      if (watches) warnings.emplace_back(kWatchingToken);
+      return warnings;
+    }
     if (WaiterElapsed(began, clock.Now()) < kOpenAlarmAfter) return {};
     return {"no backup or restore runs, because the job runner cannot start: " +
             TroubleOr(process, error)};
@@ -240,7 +256,7 @@ async::Task<CallResult> BackupService::Execute(const BackupMethod& method, const
     }
   }
   // Without a location, only snapshots make the router watch the map.
-  if (method.own_thread != nullptr) term_.runtime.Map();
+  if (method.own_threads != nullptr) term_.runtime.Map();
   const Duration deadline = term_.runtime.Now() + kCallDeadline;
   if (session_ == nullptr) co_await opened_.Wait(kOpenRetryPause);
   if (session_ == nullptr) {
@@ -250,22 +266,66 @@ async::Task<CallResult> BackupService::Execute(const BackupMethod& method, const
   }
   if (process_.waiting_calls >= kWaitingCallsMax)
     co_return absl::UnavailableError(TroubleOr(process_, "too many backup calls are waiting"));
+  if (method.own_threads != nullptr)
+    co_return co_await JoinLasting(method, request, deadline - term_.runtime.Now());
   const auto waiting = std::make_shared<Request>(request);
-  const absl::Status late =
-      absl::UnknownError("the call is taking long, and may still have its effect");
-  async::Future<CallResult> handled = StartHandler(method, waiting);
+  const absl::Status late = absl::UnknownError(kCallIsLate);
+  async::Future<CallResult> handled = StartHandler(
+      method, method.location == LocationUse::kNone ? "job-status" : "job-calls", waiting);
   handled.Callback(deadline - term_.runtime.Now())(late);
   CallResult response = co_await handled;
   if (response.status() != late) co_return response;
   co_return absl::UnknownError(TroubleOr(process_, std::string(late.message())));
 }
 
+// Requests without an id or a job may be those of different callers.
+async::Task<CallResult> BackupService::JoinLasting(const BackupMethod& method,
+                                                   const Request& request, Duration timeout) {
+  const bool is_named = request.request_id() != 0 || !request.job().empty();
+  const std::string key = absl::StrCat(method.name, is_named ? 0 : term_.runtime.NextNumber(), " ",
+                                       request.SerializeAsString());
+  const auto [found, is_new] =
+      lasting_.try_emplace(key, std::make_shared<LastingCall>(term_.runtime.loop()));
+  const std::shared_ptr<LastingCall> call = found->second;
+  ++call->waiters;
+  if (is_new) scope_.Spawn(RunLasting(method, request, key));
+  if (!call->result.has_value()) co_await call->ended.Wait(timeout);
+  --call->waiters;
+  if (!call->result.has_value())
+    co_return absl::UnknownError(call->was_queued ? snapshot::kCallIsQueued : kCallIsLate);
+  if (const auto listed = lasting_.find(key); listed != lasting_.end() && listed->second == call)
+    lasting_.erase(listed);
+  co_return call->waiters == 0 ? *std::move(call->result) : *call->result;
+}
+
+async::Task<> BackupService::RunLasting(const BackupMethod& method, Request request,
+                                        std::string key) {
+  const std::shared_ptr<LastingCall> call = lasting_.at(key);
+  std::string thread = absl::StrCat(method.own_threads, 0);
+  for (int number = 1; number < kOwnThreadsMax; ++number) {
+    std::string other = absl::StrCat(method.own_threads, number);
+    if (calls_by_thread_[other] < calls_by_thread_[thread]) thread = std::move(other);
+  }
+  call->was_queued = calls_by_thread_[thread]++ > 0;
+  const auto asked = std::make_shared<Request>(std::move(request));
+  async::Future<CallResult> handled = StartHandler(method, thread, asked);
+  CallResult result = co_await handled;
+  --calls_by_thread_[thread];
+  call->result = std::move(result);
+  const bool is_awaited = call->waiters > 0;
+  call->ended.Notify();
+  if (is_awaited) co_return;
+  co_await term_.runtime.Sleep(kLateResultKeptFor);
+  if (const auto listed = lasting_.find(key); listed != lasting_.end() && listed->second == call)
+    lasting_.erase(listed);
+}
+
 async::Future<CallResult> BackupService::StartHandler(const BackupMethod& method,
+                                                      const std::string& thread,
                                                       std::weak_ptr<Request> request) {
   ++process_.waiting_calls;
-  const char* const shared = method.location == LocationUse::kNone ? "job-status" : "job-calls";
   return term_.runtime.RunBlocking(
-      method.own_thread != nullptr ? method.own_thread : shared,
+      thread,
       [&process = process_, &method, session = session_, waiting = std::move(request),
        random = term_.runtime.random().Next()]() -> CallResult {
         --process.waiting_calls;

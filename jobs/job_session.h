@@ -30,14 +30,16 @@ struct BackupOptions {
   JobLimits limits = {};
   // Returns whether this coordinator leads the metadata. Only the collection of metrics calls it.
   std::function<bool()> leads = [] { return false; };
+  uint32_t place = 0;  // of this process; see NewWriterId
 };
 
 // The state that outlives the terms.
 struct BackupProcess {
   BackupProcess(BackupOptions given, const Clock& clock)
-      : options(std::move(given)), watch(options.location, clock) {}
+      : options(std::move(given)), began(clock.Now()), watch(options.location, clock) {}
 
   const BackupOptions options;
+  const Instant began;
   LocationWatch watch;
   StripedCounter failures;
   std::atomic<int> waiting_calls = 0;

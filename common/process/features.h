@@ -32,6 +32,7 @@ namespace feature {
 // `unchanged` on a plain write, and a transaction that only its call's receipt recognizes. Nodes
 // accept both at any version, so the senders ask for this feature.
 inline constexpr Feature kUnchangedWrites{13};
+inline constexpr Feature kFirstImages{13};  // an archive that keeps one old image of each item
 
 }  // namespace feature
 }  // namespace ringleader

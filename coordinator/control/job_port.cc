@@ -1,6 +1,8 @@
 #include "coordinator/control/job_port.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "client/errors.h"
 #include "common/probes/mutants.h"
@@ -31,6 +33,21 @@ absl::Status ValidateCreation(const v1::CreateTableRequest& request) {
       ValidateTableDefinition(request.name(), WithoutAssignedFields(request.schema()));
   valid.Update(ValidateTableSettings(request.settings()));
   return valid;
+}
+
+// A node that reports no free space and is not full cannot measure it.
+std::vector<jobs::NodeDisk> DisksOfNodes(const Metadata& metadata,
+                                         const Observations& observations) {
+  std::vector<jobs::NodeDisk> disks;
+  for (const auto& [id, seen] : observations) {
+    const v1::NodeRecord* const record = metadata.FindNode(id);
+    if (record == nullptr || !record->node().alive() || (seen.free_bytes == 0 && !seen.disk_full))
+      continue;
+    disks.push_back({id, seen.free_bytes - std::min(seen.free_bytes, seen.free_bytes_min)});
+    for (const v1::StreamUse& stream : seen.streams)
+      disks.back().stream_bytes[stream.id()] = stream.bytes();
+  }
+  return disks;
 }
 
 class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<JobPort> {
@@ -122,6 +139,7 @@ class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<J
       }
     }
     if (query.access) view.access = metadata.access().Image();
+    if (query.disks) view.disks = DisksOfNodes(metadata, director_.observations());
     return view;
   }
 

@@ -1,5 +1,6 @@
 #include "coordinator/health/usage.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -32,6 +33,13 @@ void CollectSizeAndLoad(const std::string& kind, const MetricLabels& labels,
              load.writes(), labels);
 }
 
+// A history needs the new images, and an on-demand backup pins its table.
+bool IsArchivedForExport(const v1::Table& table) {
+  const v1::StreamView view = table.schema().archive().view();
+  return !table.backing_up() &&
+         (view == v1::STREAM_VIEW_OLD_IMAGE || view == v1::STREAM_VIEW_KEYS_ONLY);
+}
+
 void NameStream(const Metadata& metadata, v1::StreamUse& use) {
   const auto& listed = metadata.streams().all();
   if (const auto found = listed.find(use.id()); found != listed.end()) {
@@ -45,7 +53,11 @@ void NameStream(const Metadata& metadata, v1::StreamUse& use) {
     const v1::TableSchema& schema = record.table().schema();
     if (schema.archive().id() != use.id() && schema.replication().id() != use.id()) continue;
     use.set_table(record.table().name());
-    use.set_state(schema.archive().id() == use.id() ? "backup" : "replication");
+    if (schema.replication().id() == use.id()) {
+      use.set_state("replication");
+    } else if (schema.archive().view() != v1::STREAM_VIEW_NONE) {
+      use.set_state(IsArchivedForExport(record.table()) ? "export" : "backup");
+    }
   }
 }
 
@@ -60,6 +72,14 @@ void AddStreams(const Metadata& metadata, const Observations& seen, v1::StatusRe
     use.set_id(id);
     use.set_bytes(sum);
     NameStream(metadata, use);
+    const auto is_crowded = [&seen, stream = id](const v1::NodeUsage& node) {
+      const NodeSeen& host = seen.at(node.node());
+      return host.disk_full && std::ranges::count(host.streams, stream, &v1::StreamUse::id) > 0;
+    };
+    if (use.state() != "export" || std::ranges::none_of(status.node_usage(), is_crowded)) continue;
+    status.add_alarms(absl::StrCat("An export of table ", use.table(),
+                                   " keeps old items on a full disk. `ringctl job list` shows its "
+                                   "snapshot, and `ringctl job cancel JOB` ends that."));
   }
 }
 

@@ -224,6 +224,9 @@ std::string StreamAdvice(const meta::StatusResponse& status, const meta::SpaceUs
                    largest.id(), " of table ", largest.table(), " (", largest.state(), ").");
   if (largest.state() == "enabled" || largest.state() == "disabled")
     absl::StrAppend(&text, " `ringctl stream discard ", largest.id(), "` deletes its records.");
+  if (largest.state() == "export")
+    absl::StrAppend(
+        &text, " `ringctl job list` shows its snapshot, and `ringctl job cancel JOB` ends that.");
   return text;
 }
 

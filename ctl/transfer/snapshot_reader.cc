@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
 #include "ctl/frame/interruption.h"
@@ -30,8 +31,14 @@ client::Awaited<SnapshotReader::Answer> SnapshotReader::Start(const char* method
   client::Awaited<Answer> answer;
   Request request = request_;
   request.set_cursor(cursor);
-  thread_->Post(
-      [this, method, request, done = answer.Done()]() mutable { done(call_(method, request)); });
+  thread_->Post([this, method, request, done = answer.Done()]() mutable {
+    Answer result = call_(method, request);
+    while (absl::StrContains(result.status().message(), snapshot::kCallIsQueued) &&
+           Interruption::Check().ok()) {
+      result = call_(method, request);
+    }
+    done(std::move(result));
+  });
   return answer;
 }
 

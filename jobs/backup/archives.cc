@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "common/base/status.h"
+#include "common/probes/rare_branches.h"
 #include "jobs/snapshot/page_merger.h"
 #include "model/large_items.h"
 
@@ -14,6 +15,16 @@ namespace {
 bool IsReadBySnapshot(const JobContext& context, const coordinator::v1::Table& table) {
   return nullptr != context.job_store.FindIf([&table](const v1::Job& job) {
     return job.info().state() == JobInfo::STATE_RUNNING && IsSnapshotOf(job.info(), table.name());
+  });
+}
+
+// Returns true if a running job of this kind, other than `job`, records the table.
+bool IsNeededBy(JobInfo::Kind kind, const JobContext& context, const coordinator::v1::Table& table,
+                const std::string& job = "") {
+  return nullptr != context.job_store.FindIf([&](const v1::Job& other) {
+    const JobInfo& info = other.info();
+    return info.kind() == kind && info.state() == JobInfo::STATE_RUNNING && info.id() != job &&
+           (other.table_id() == table.id() || info.table().empty());
   });
 }
 
@@ -54,7 +65,8 @@ absl::StatusOr<coordinator::v1::Table> HoldTable(const JobContext& context,
   coordinator::v1::UpdateTableRequest update;
   update.set_archive(true);
   if (pins) update.set_backing_up(true);
-  if (pins && !HasArchive(table)) update.set_archive_view(coordinator::v1::STREAM_VIEW_OLD_IMAGE);
+  if (pins && (!HasArchive(table) || KeepsFirstImages(table)))
+    update.set_archive_view(coordinator::v1::STREAM_VIEW_OLD_IMAGE);
   return context.catalog.Update(table, std::move(update));
 }
 
@@ -69,8 +81,30 @@ absl::StatusOr<coordinator::v1::Table> KeepOldImages(const JobContext& context,
   if (KeepsOldImages(table)) return table;
   coordinator::v1::UpdateTableRequest update;
   update.set_archive(true);
-  if (!HasArchive(table)) update.set_archive_view(coordinator::v1::STREAM_VIEW_OLD_IMAGE);
+  if (!HasArchive(table) || KeepsFirstImages(table))
+    update.set_archive_view(coordinator::v1::STREAM_VIEW_OLD_IMAGE);
   return context.catalog.Update(table, std::move(update));
+}
+
+bool KeepsFirstImages(const coordinator::v1::Table& table) {
+  return table.schema().archive().view() == coordinator::v1::STREAM_VIEW_KEYS_ONLY;
+}
+
+absl::Status ThinArchive(const JobContext& context, const coordinator::v1::Table& table) {
+  const JobPtr unread = context.job_store.FindIf([&table](const v1::Job& job) {
+    return job.info().state() == JobInfo::STATE_RUNNING && IsSnapshotOf(job.info(), table.name()) &&
+           !job.held().is_read();
+  });
+  if (!KeepsOldImages(table) || table.backing_up() || unread != nullptr ||
+      IsNeededBy(JobInfo::KIND_BACKUP, context, table) ||
+      IsNeededBy(JobInfo::KIND_HISTORY, context, table)) {
+    return absl::OkStatus();
+  }
+  RARE_BRANCH("jobs: an archive keeps only first images");
+  coordinator::v1::UpdateTableRequest update;
+  update.set_archive(true);
+  update.set_archive_view(coordinator::v1::STREAM_VIEW_KEYS_ONLY);
+  return context.catalog.Update(table, std::move(update)).status();
 }
 
 bool IsRedisDatabase(const std::string& table) {
@@ -84,20 +118,14 @@ bool IsSnapshotOf(const JobInfo& job, const std::string& table) {
 
 void AddRelease(const JobContext& context, const coordinator::v1::Table& table,
                 const std::string& job, JobStoreChange& change) {
-  const auto is_needed_by = [&](JobInfo::Kind kind) {
-    return nullptr != context.job_store.FindIf([&](const v1::Job& other) {
-      const JobInfo& info = other.info();
-      return info.kind() == kind && info.state() == JobInfo::STATE_RUNNING && info.id() != job &&
-             (other.table_id() == table.id() || info.table().empty());
-    });
-  };
   if (table.state() != coordinator::v1::TABLE_STATE_ACTIVE ||
-      (!HasArchive(table) && !table.backing_up()) || is_needed_by(JobInfo::KIND_BACKUP)) {
+      (!HasArchive(table) && !table.backing_up()) ||
+      IsNeededBy(JobInfo::KIND_BACKUP, context, table, job)) {
     return;
   }
   coordinator::v1::UpdateTableRequest update;
   if (table.backing_up()) update.set_backing_up(false);
-  if (HasArchive(table) && !is_needed_by(JobInfo::KIND_HISTORY) &&
+  if (HasArchive(table) && !IsNeededBy(JobInfo::KIND_HISTORY, context, table, job) &&
       !IsReadBySnapshot(context, table))
     update.set_archive(false);
   if (update.ByteSizeLong() == 0) return;

@@ -139,12 +139,22 @@ bool BackupLocation::IsRenewed(const WriterToken& token) const {
          kMissedRenewalsMax * writer_.period;
 }
 
+// A clone's disk was copied before its process began, and knows the token of that moment. An
+// original that still runs replaces that token within a period. No original runs in this process's
+// own place, because the two would have the same addresses.
+bool BackupLocation::MustWatch(const WriterToken& token) const {
+  return token.sequence != 0 && PlaceOfWriter(token.writer) != PlaceOfWriter(writer_.id) &&
+         IsRenewed(token) &&
+         WaiterElapsed(writer_.process_began, clock_.Now()) < writer_.period * 5 / 4 &&
+         !MUTANT("new-writer-does-not-watch");
+}
+
 // A recovery of the metadata may have lost this cluster's own last tokens. It skips many terms.
 std::string BackupLocation::ObstacleOf(const WriterToken& token) const {
   const bool is_recovered = writer_.term > token.term + coordinator::kRecoveryMargin / 2;
   if (!token.IsUnknownTo(job_store_.location().value_or(v1::KnownLocation())) ||
       (is_recovered && !IsRenewed(token)) || MUTANT("location-has-two-writers")) {
-    return "";
+    return MustWatch(token) ? std::string(kWatchingToken) : "";
   }
   return absl::StrCat(
       "No backup, trigger or replication runs, because another copy of this cluster has written to "
@@ -172,7 +182,9 @@ absl::StatusOr<std::string> BackupLocation::RenewToken() {
 
 absl::Status BackupLocation::Accept() {
   ASSIGN_OR_RETURN(const WriterToken token, ReadToken());
-  if (!ObstacleOf(token).empty() && IsRenewed(token)) {
+  const std::string obstacle = ObstacleOf(token);
+  if (obstacle == kWatchingToken) return absl::UnavailableError(obstacle);
+  if (!obstacle.empty() && IsRenewed(token)) {
     return absl::FailedPreconditionError(
         absl::StrCat("Another copy of this cluster is writing to the backup location ",
                      watch_.name(), ". Stop it, and try again after ",

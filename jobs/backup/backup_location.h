@@ -40,14 +40,21 @@ class LocationWatch {
 // Returns true if an UNAVAILABLE error of BackupLocation means that it has no space left.
 bool IsLocationFull(const absl::Status& status);
 
+// Stops the jobs of a process that may be the clone of a running one, until that would have renewed
+// its token.
+inline constexpr absl::string_view kWatchingToken =
+    "backups, triggers and replication start in a few seconds, because this new process first "
+    "checks that no copy of the cluster uses the backup location";
+
 class BackupLocation : public ObjectStore {
  public:
   // The writer of one term.
   struct Writer {
     uint64_t formation = 0;
     uint64_t term = 0;
-    uint64_t id = 0;     // random
+    uint64_t id = 0;     // from NewWriterId
     Duration period{0};  // of its renewals
+    Instant process_began = {};
   };
 
   // `store` is null if no location is configured.
@@ -67,7 +74,7 @@ class BackupLocation : public ObjectStore {
   // copy of this cluster keeps renewing its token.
   absl::Status Accept();
   // Writes a new token, if this cluster uses the location. Returns why no job may run if another
-  // writer has it, and otherwise an empty string.
+  // writer has it, kWatchingToken if that is not known yet, and otherwise an empty string.
   absl::StatusOr<std::string> RenewToken();
 
  private:
@@ -79,6 +86,7 @@ class BackupLocation : public ObjectStore {
   absl::StatusOr<WriterToken> ReadToken();
   absl::Status WriteTokenAfter(const WriterToken& found, const std::string& location);
   bool IsRenewed(const WriterToken& token) const;
+  bool MustWatch(const WriterToken& token) const;
   // Returns an empty string if this cluster may write to a location with this token.
   std::string ObstacleOf(const WriterToken& token) const;
   absl::Status CheckWriter();

@@ -20,7 +20,7 @@ struct JobLimits {
   Duration rescan_after = std::chrono::hours(7 * 24);
   Duration checkpoint_period = std::chrono::seconds(5);  // of scans and loads
   Duration verify_period = std::chrono::seconds(45);
-  // A copy of the cluster is found if it starts at least this long after it was made.
+  // Between the renewals of the location's token. A new process may watch it a quarter longer.
   Duration token_period = std::chrono::seconds(10);
   // Bounds the average traffic of verification, for which a bucket's owner may pay. 0: no reading.
   uint64_t verified_bytes_per_second = 32 << 10;

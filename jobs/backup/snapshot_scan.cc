@@ -140,7 +140,7 @@ class SnapshotStep {
           absl::StrCat("table ", table_.name(), " was deleted, flushed or restored meanwhile"));
     }
     if (view.tables[0].schema().archive().id() != table_.schema().archive().id() ||
-        !KeepsOldImages(view.tables[0])) {
+        !(KeepsOldImages(view.tables[0]) || KeepsFirstImages(view.tables[0]))) {
       return absl::DataLossError("the table's archive was disabled, so changes are missing");
     }
     return CheckNotRecovered(view, *cursor_.mutable_shards());

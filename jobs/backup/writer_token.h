@@ -18,7 +18,7 @@ namespace ringleader::backup {
 
 struct WriterToken {
   uint64_t sequence = 0;  // rises with each renewal; 0: the location names no writer
-  uint64_t writer = 0;    // random for each term
+  uint64_t writer = 0;    // new for each term
   uint64_t term = 0;      // of the fence
   int64_t time_us = 0;
 
@@ -29,6 +29,12 @@ struct WriterToken {
            (sequence == known.writer_sequence() && writer != known.writer());
   }
 };
+
+// A writer's id has its place in the upper half: a hash of its machine's boot and its network.
+inline uint64_t NewWriterId(uint32_t place, uint64_t random) {
+  return uint64_t{place} << 32 | (random & UINT32_MAX);
+}
+inline uint32_t PlaceOfWriter(uint64_t id) { return static_cast<uint32_t>(id >> 32); }
 
 std::string EncodeWriterToken(const WriterToken& token);
 // A damaged file names no writer.

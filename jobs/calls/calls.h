@@ -31,7 +31,7 @@ struct BackupMethod {
   absl::string_view name;
   CallResult (*handler)(const BackupCall&);
   LocationUse location;
-  const char* own_thread = nullptr;  // for a call that waits for nodes, and must not delay others
+  const char* own_threads = nullptr;  // for a call that waits for nodes, and must not delay others
 };
 
 // backup_calls.cc

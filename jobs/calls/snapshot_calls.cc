@@ -16,9 +16,12 @@ using coordinator::v1::Table;
 
 constexpr std::ptrdiff_t kSnapshotsMax = 64;
 
-absl::Status SnapshotHasEnded() {
-  return absl::DataLossError(
-      "the snapshot has ended, because it was canceled or its reader was paused for too long");
+absl::Status SnapshotHasEnded(const JobContext& context, const std::string& id) {
+  const std::string why = context.monitor.WhyEnded(id);
+  return absl::DataLossError(absl::StrCat(
+      "the snapshot has ended, because ",
+      why.empty() ? "it was canceled, its reader was paused for too long, or a disk ran short"
+                  : why));
 }
 
 // The caller was authorized for the request's table, so the job must be of that one.
@@ -78,8 +81,11 @@ CallResult BeginSnapshot(const BackupCall& call) {
   if (!stored.ok()) return AsRepeatable(stored.status());
   StoredJob next = **stored;
   if (next.job.info().state() != JobInfo::STATE_RUNNING)
-    return absl::UnavailableError(SnapshotHasEnded().message());
+    return absl::UnavailableError(SnapshotHasEnded(context, id).message());
   absl::StatusOr<coordinator::v1::Snapshot> fixed = FixSnapshot(context, next.job.held());
+  // Its archives may have lacked images while the moment was fixed. Only a late copy gets here.
+  if (const JobPtr now = context.job_store.Find(id); now != nullptr && now->job.held().is_read())
+    return absl::InvalidArgumentError("the snapshot is being read, and cannot begin again");
   // A Redis database may have been used first or flushed between the holding and the moment.
   ASSIGN_OR_RETURN(const std::vector<Table> tables, TablesOfSnapshot(context, next.job.info()));
   if (!std::ranges::equal(tables, next.job.held().tables(), {}, &Table::id, &Table::id) ||
@@ -103,7 +109,7 @@ CallResult BeginSnapshot(const BackupCall& call) {
 CallResult ReadSnapshot(const BackupCall& call) {
   const JobPtr stored = RequestedSnapshot(call);
   if (stored == nullptr || stored->job.info().state() != JobInfo::STATE_RUNNING)
-    return SnapshotHasEnded();
+    return SnapshotHasEnded(call.context, call.request.job());
   call.context.monitor.NoteCall(stored->job.info().id());
   BackupResponse response;
   if (call.request.cursor().empty()) return response;

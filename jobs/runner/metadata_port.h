@@ -30,6 +30,14 @@ struct ViewQuery {
   bool records = false;
   std::string key_prefix = {};  // of those records
   bool access = false;
+  bool disks = false;
+};
+
+// What a live node has last reported of its disk.
+struct NodeDisk {
+  uint64_t node = 0;
+  uint64_t room_bytes = 0;                         // that are free beyond its reserve
+  std::map<uint64_t, uint64_t> stream_bytes = {};  // of its largest streams, by id
 };
 
 // The result of a linearizable read of the metadata.
@@ -49,6 +57,7 @@ struct ClusterView {
   access::v1::RecordSet access;
   std::string leader = {};                     // this coordinator's address
   std::vector<std::string> coordinators = {};  // with the partitions: the addresses of all
+  std::vector<NodeDisk> disks = {};
 };
 
 struct ChangeResult {

@@ -16,6 +16,8 @@ namespace ringleader::snapshot {
 
 // Stands for all Redis databases in a request for a snapshot.
 inline constexpr const char* kRedisSubject = "ringleader:redis";
+// Answers a call that is late because of other readers. It goes on, so its reader should repeat it.
+inline constexpr absl::string_view kCallIsQueued = "the call waits for those of other exports";
 // Is above the position of every item.
 inline constexpr const char* kEndPosition = "\xff";
 

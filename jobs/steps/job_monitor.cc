@@ -18,6 +18,7 @@ constexpr Duration kFailingAfter = std::chrono::seconds(15);
 constexpr int64_t kInheritedStallMicros = 150'000'000;
 // A failure or a gap is shown for this long, because no state remains that could be repaired.
 constexpr int64_t kRecentMicros = int64_t{3600} * 1'000'000;
+constexpr size_t kNotedEndsMax = 256;
 
 }  // namespace
 
@@ -166,6 +167,18 @@ Duration JobMonitor::SinceCall(const std::string& id) {
   MutexLock lock(mutex_);
   const Instant called = ActivityOf(id).called;
   return WaiterElapsed(called, clock_.Now());
+}
+
+void JobMonitor::NoteEnd(const std::string& id, std::string why) {
+  MutexLock lock(mutex_);
+  if (ends_.size() >= kNotedEndsMax) ends_.erase(ends_.begin());
+  ends_[id] = std::move(why);
+}
+
+std::string JobMonitor::WhyEnded(const std::string& id) {
+  MutexLock lock(mutex_);
+  const auto found = ends_.find(id);
+  return found == ends_.end() ? "" : found->second;
 }
 
 }  // namespace ringleader::backup

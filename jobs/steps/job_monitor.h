@@ -1,7 +1,7 @@
 // JobMonitor follows the progress of the jobs of one term and derives their alarms. A job that
 // should have advanced and has not has an alarm, whatever the cause, so that a thread that hangs
 // cannot hide one. It also passes requests to catch up from callers to histories, and notes
-// the calls that keep a snapshot alive.
+// the calls that keep a snapshot alive, and why one has ended.
 //
 // Thread-safe. No method blocks.
 #ifndef RINGLEADER_JOBS_STEPS_JOB_MONITOR_H_
@@ -45,6 +45,10 @@ class JobMonitor {
   void NoteCall(const std::string& id);
   // Returns the time since the job's last call, or since this term has met the job.
   Duration SinceCall(const std::string& id);
+  // Keep and return the reason for the end of a job that leaves no record. It is empty if this term
+  // has not noted one, or many others since.
+  void NoteEnd(const std::string& id, std::string why);
+  std::string WhyEnded(const std::string& id);
 
  private:
   struct Activity {
@@ -69,6 +73,7 @@ class JobMonitor {
   const Instant began_;
   Mutex mutex_;
   std::map<std::string, Activity> activities_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, std::string> ends_ ABSL_GUARDED_BY(mutex_);  // ids begin with their time
 };
 
 // Returns a phrase such as "the restore of table orders".

@@ -32,21 +32,25 @@ std::string RecordInView(const model::TableSchema& table, model::StreamView view
 void AddChangeRecords(const model::TableSchema& table, const model::Item* before,
                       const model::Item* after, Evaluation* evaluation) {
   if (!table.stream.enabled() && !table.archive.enabled()) return;
-  if (before == after || (before != nullptr && after != nullptr && *before == *after)) return;
+  if (before == after) return;
+  const bool is_equal = before != nullptr && after != nullptr && *before == *after;
   if (after == nullptr && MUTANT("stream-omits-deletes")) return;
   for (const model::StreamSchema* stream : {&table.stream, &table.archive}) {
-    if (!stream->enabled()) continue;
+    const bool is_archive = stream == &table.archive;
+    const bool is_first_image = is_archive && KeepsFirstImages(table);
+    if (!stream->enabled() || (is_equal && !is_first_image)) continue;
     evaluation->mutations.push_back(
-        {Mutation::Kind::kChangeRecord,
-         EncodeChangeTarget({stream->id, table.id, stream == &table.archive}),
-         RecordInView(table, stream->view, before, after)});
+        {is_first_image ? Mutation::Kind::kFirstImage : Mutation::Kind::kChangeRecord,
+         EncodeChangeTarget({stream->id, table.id, is_archive}),
+         RecordInView(table, is_first_image ? model::StreamView::kOldImage : stream->view, before,
+                      after)});
   }
 }
 
 // A serialized message that is appended to another one overrides its fields.
 void StampChangeRecords(const ChangeRecord& stamp, Evaluation* evaluation) {
   for (Mutation& mutation : evaluation->mutations) {
-    if (mutation.kind == Mutation::Kind::kChangeRecord) stamp.AppendToString(&*mutation.value);
+    if (mutation.is_record()) stamp.AppendToString(&*mutation.value);
   }
 }
 

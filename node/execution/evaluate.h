@@ -31,10 +31,13 @@ struct Mutation {
     kIndexEntry,    // a record that no evaluation reads
     kIndexChange,   // `value` is an encoded IndexChange, and `key` is unused
     kChangeRecord,  // `key` is an encoded ChangeTarget, and `value` a ChangeRecord
+    kFirstImage,    // likewise, but left out if the archive has an image of the preceding kItem
   };
   Kind kind = Kind::kItem;
   std::string key;
   std::optional<std::string> value;  // none: delete
+
+  bool is_record() const { return kind == Kind::kChangeRecord || kind == Kind::kFirstImage; }
 };
 
 struct Evaluation {

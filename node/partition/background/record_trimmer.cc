@@ -22,8 +22,8 @@ constexpr uint64_t kWalkStepsPerTrim = 8;
 // More than 1, so that a backlog shrinks however much is written.
 constexpr uint64_t kTrimmedPerWrittenByte = 2;
 constexpr Duration kTrimPause = std::chrono::seconds(5);
-// The records of a disabled archive stay just long enough for a backup to read the last ones.
-constexpr Duration kClosedArchiveRetention = std::chrono::minutes(10);
+// The archive of a deleted table stays just long enough for its history to read the last records.
+constexpr Duration kOrphanedArchiveRetention = std::chrono::minutes(10);
 // The mark of an ended stream tells a late reader that it has missed records. It stays until they
 // are this many retentions overdue.
 constexpr int kRetentionsPerMark = 3;
@@ -171,11 +171,11 @@ absl::Status RecordTrimmer::TrimReceipts() {
 int64_t RecordTrimmer::RetentionMicros(uint64_t table, uint64_t stream, bool is_archive) const {
   if (context_.place.registry.IsDiscarded(stream)) return 0;
   Duration retention = context_.place.options.stream_retention;
-  const auto found = context_.state.tables().find(table);
-  const bool is_open_archive = found != context_.state.tables().end() &&
-                               found->second->schema.archive.id == stream &&
-                               found->second->schema.archive.enabled();
-  if (is_archive && !is_open_archive) retention = std::min(retention, kClosedArchiveRetention);
+  if (is_archive && context_.state.tables().Get(table) == nullptr) {
+    retention = std::min(retention, kOrphanedArchiveRetention);
+  } else if (is_archive && IsStreamClosed(table, stream, context_.state)) {
+    return 0;  // an archive is disabled only when no job needs it
+  }
   return retention / std::chrono::microseconds(1);
 }
 

@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
+#include "node/execution/change_records.h"
 
 namespace ringleader {
 namespace {
@@ -77,7 +78,8 @@ WritePipeline::WritePipeline(const ReplicaContext& context, replication::Term te
       began_(context.Now()),
       elapsed_base_us_(context.state.stored().elapsed_us),
       last_time_us_(context.state.stored().time_us),
-      last_elapsed_us_(elapsed_base_us_) {}
+      last_elapsed_us_(elapsed_base_us_),
+      first_index_(context.state.applied_index()) {}
 
 absl::StatusOr<std::optional<std::string>> WritePipeline::CurrentItem(const std::string& key,
                                                                       uint64_t* seen) {
@@ -134,13 +136,32 @@ bool WritePipeline::Holds(uint64_t number) const {
          (is_it(building_) || is_it(proposing_) || std::ranges::any_of(in_flight_, is_it));
 }
 
+// Every write since the table's definition has left an image, or has followed one that did. A new
+// leader does not know that index, so it records each item once more.
+bool WritePipeline::HasFirstImage(const std::string& key) {
+  if (IsPending(key) || MUTANT("first-image-is-left-out")) return true;
+  const auto defined = first_images_since_.find(model::TableInKey(key));
+  const absl::StatusOr<std::string> value = context_.state.store().Get(key);
+  if (!value.ok()) return false;
+  const absl::StatusOr<StoredItem> stored = DecodeStoredItem(*value);
+  return stored.ok() &&
+         stored->index > (defined == first_images_since_.end() ? first_index_ : defined->second);
+}
+
 void WritePipeline::AddMutations(Evaluation& evaluation) {
   Batch& batch = Building();
+  const std::string* item_key = nullptr;
+  for (Mutation& mutation : evaluation.mutations) {
+    if (mutation.kind == Mutation::Kind::kItem) item_key = &mutation.key;
+    if (mutation.kind != Mutation::Kind::kFirstImage) continue;
+    CHECK(item_key != nullptr) << "an image of no item";
+    if (HasFirstImage(*item_key)) mutation.value.reset();
+  }
   for (Mutation& mutation : evaluation.mutations) {
     if (mutation.kind == Mutation::Kind::kIndexChange) {
       batch.effects.IndexChange(*mutation.value);
-    } else if (mutation.kind == Mutation::Kind::kChangeRecord) {
-      batch.effects.ChangeRecord(mutation.key, *mutation.value);
+    } else if (mutation.is_record()) {
+      if (mutation.value.has_value()) batch.effects.ChangeRecord(mutation.key, *mutation.value);
     } else if (mutation.value.has_value()) {
       batch.effects.Put(mutation.key, *mutation.value);
     } else {
@@ -288,6 +309,11 @@ std::optional<Batch> WritePipeline::TakeApplied(const replication::Entry& entry)
   in_flight_.pop_front();
   CHECK_EQ(batch.position.term, entry.term) << "an entry of a term that has not ended was lost";
   overlay_.Applied(batch.number);
+  for (const auto& [id, version] : batch.tables) {
+    const std::shared_ptr<const TableInfo> table = context_.state.tables().Get(id);
+    first_images_since_.erase(id);
+    if (table != nullptr && KeepsFirstImages(table->schema)) first_images_since_[id] = entry.index;
+  }
   spacing_.Committed(batch.proposed, context_.Now());
   applied_batch_ = batch.number;
   return batch;

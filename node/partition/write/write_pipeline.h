@@ -106,6 +106,8 @@ class WritePipeline {
 
   // `receipt` has only the place of the item.
   void AddOutcome(WriteOutcome outcome, const CallReceipt& receipt, uint64_t lowest);
+  // Returns true if an archive of first images has one of this item.
+  bool HasFirstImage(const std::string& key);
   WriteOutcome& OutcomeAt(const Place& place);
   Batch Take(Batch& batch);
   // If only time has to pass, sets a timer.
@@ -120,6 +122,9 @@ class WritePipeline {
   const int64_t elapsed_base_us_;
   int64_t last_time_us_;
   int64_t last_elapsed_us_;
+  const replication::Index first_index_;
+  // The tables that this term has defined with an archive of first images, each with that entry.
+  std::map<uint64_t, replication::Index> first_images_since_;
 
   Batch building_;
   Batch proposing_;

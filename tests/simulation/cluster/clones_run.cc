@@ -79,7 +79,7 @@ class ClonesRun {
   }
 
  private:
-  enum class Scene { kImage, kCopiedDirectories, kOldMajority };
+  enum class Scene { kImage, kEarlyImage, kMovedImage, kCopiedDirectories, kOldMajority };
   static constexpr const char* kTable = "items";
 
   absl::Status Play() {
@@ -97,15 +97,23 @@ class ClonesRun {
     if (scene_ == Scene::kCopiedDirectories) options.directory_id = "another inode";
     clone_.emplace(simulation_, options);
     CloneDisks(/*first_number=*/1);
-    if (scene_ == Scene::kImage) return StartBesideOriginal(*clone_);
+    if (scene_ == Scene::kImage || scene_ == Scene::kEarlyImage)
+      return StartBesideOriginal(*clone_);
+    if (scene_ == Scene::kMovedImage) {
+      clone_->Create();
+      return AwaitBackup(*clone_);
+    }
     return scene_ == Scene::kOldMajority ? StartOldMajority(*clone_) : StartFirst(*clone_);
   }
 
-  // Only the location's token can show this clone.
+  // Only the location's token can show this clone. An early one starts while the token is still the
+  // one that it knows.
   absl::Status StartBesideOriginal(ClusterWorld& clone) {
-    for (const HostId host : Servers()) original_.Start(host);
-    RETURN_IF_ERROR(Put(original_, 2));
-    Idle(10, 30);
+    if (scene_ == Scene::kImage) {
+      for (const HostId host : Servers()) original_.Start(host);
+      RETURN_IF_ERROR(Put(original_, 2));
+      Idle(10, 30);
+    }
     clone.Create();
     RETURN_IF_ERROR(UseBarredClone(clone, "accept-location"));
     if (Ask(clone, "AcceptBackupLocation").ok())
@@ -181,9 +189,12 @@ class ClonesRun {
     });
   }
 
-  // Kills the original, and copies the disks of its hosts from this number on.
+  // Copies the disks of the original's hosts from this number on. Only an early image leaves the
+  // original running.
   void CloneDisks(uint64_t first_number) {
-    for (const HostId host : Servers()) original_.Kill(host);
+    for (const HostId host : Servers()) {
+      if (scene_ != Scene::kEarlyImage) original_.Kill(host);
+    }
     for (const HostId host : Servers()) {
       const ClusterMachine& machine = original_.machine(host);
       if (machine.number >= first_number && clone_.has_value())
@@ -225,7 +236,7 @@ class ClonesRun {
 
   Simulation& simulation_;
   Random random_ = simulation_.random().Fork();
-  const Scene scene_ = static_cast<Scene>(random_.Below(3));
+  const Scene scene_ = static_cast<Scene>(random_.Below(5));
   ClusterWorld original_{
       simulation_, ClonedCluster(scene_ == Scene::kOldMajority || random_.Chance(0.5) ? 3 : 1)};
   WatchedLocation location_{original_.backup_location()};

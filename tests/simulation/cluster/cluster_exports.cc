@@ -11,6 +11,8 @@ namespace ringleader::simulation {
 namespace {
 
 constexpr double kAbandonPageChance = 0.01;
+// A blocked reader gives the archive time to change to first images.
+constexpr double kBlockedPageChance = 0.1;
 
 }  // namespace
 
@@ -53,8 +55,9 @@ void Exports::Send(const std::string& method) {
     if (!is_final) return Later([this, method] { Send(method); });
     // The clocks drift, so the lease is only about as long as its setting.
     const int64_t lease_us = backup::MicrosOf(world_.options().jobs->snapshot_lease);
-    if (!absl::StrContains(outcome.message(), "has ended") ||
-        ledger_.TrueMicros() - renewed_us_ < lease_us / 2) {
+    const bool has_cause = ledger_.TrueMicros() - renewed_us_ >= lease_us / 2 ||
+                           absl::StrContains(outcome.message(), "enlarge the disk");
+    if (!absl::StrContains(outcome.message(), "has ended") || !has_cause) {
       world_.Violation(absl::StrCat("exports: a fault has ended one: ", outcome.message()));
     }
     Begin();
@@ -91,7 +94,10 @@ void Exports::TakePage(coordinator::v1::SnapshotPage page) {
     finished_.push_back(std::move(current_));
     return Send("EndSnapshot");
   }
-  random_.Chance(kAbandonPageChance) ? Begin() : Later([this] { Send("ReadSnapshot"); });
+  if (random_.Chance(kAbandonPageChance)) return Begin();
+  const int64_t pause_ms_max = random_.Chance(kBlockedPageChance) ? 3000 : 100;
+  executor_.PostAfter(std::chrono::milliseconds(random_.Between(0, pause_ms_max)),
+                      [this] { Send("ReadSnapshot"); });
 }
 
 }  // namespace ringleader::simulation

@@ -1,6 +1,7 @@
 // Exports reads snapshots of the bank and the ledger as `ringctl export` does, while faults go on,
 // and abandons some of them. It checks that no item is returned twice, and that only the end of its
-// lease ends a snapshot. Its owner compares the finished exports with the tables' histories.
+// lease or a crowded disk ends a snapshot. Its owner compares the finished exports with the tables'
+// histories.
 #ifndef RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_EXPORTS_H_
 #define RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_EXPORTS_H_
 

@@ -216,7 +216,8 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
   coordinator::JobStores stores{.backups = {location, [](ObjectStore*) {}},
                                 .location = "simulated",
                                 .trigger_targets = options_.trigger_targets,
-                                .limits = *options_.jobs};
+                                .limits = *options_.jobs,
+                                .place = options_.backup_location != nullptr ? 1U : 0U};
   if (options_.region) stores.regions = options_.region(machine.host);
   machine.jobs = std::make_unique<coordinator::JobHost>(
       *machine.coordinator, std::move(stores), /*master_keys=*/"", AllCoordinators(),
