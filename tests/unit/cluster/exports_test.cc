@@ -39,7 +39,7 @@ class ExportsTest : public testing::Test {
     return options;
   }
 
-  void Pass(int seconds) { simulation_.RunFor(std::chrono::seconds(seconds)); }
+  void Pass(int time_s) { simulation_.RunFor(std::chrono::seconds(time_s)); }
   absl::StatusOr<Response> Call(absl::string_view method, const Reader& reader) {
     return world_.administration().Administer<Response>(method, reader.request);
   }
@@ -140,7 +140,7 @@ TEST_F(ExportsTest, OneThatCrowdsADiskEndsWhileWritesGoOnAndItsSpaceReturns) {
   SimulatedFileSystem& disk = *world_.machine(kNode).disk;
   disk.SetCapacity(disk.UsedBytes() + world_.options().node.free_bytes_min + (6 << 20));
   Pass(6);
-  EXPECT_THAT(Call("ReadSnapshot", reader).status().message(),
+  EXPECT_THAT(Call("ReadSnapshot", reader).status().ToString(),
               testing::ContainsRegex("take [0-9] MiB on node 1.*enlarge the disk"));
   EXPECT_EQ(client_->Execute(Put(0, 4)).message(), "");
   Pass(20);
