@@ -5,7 +5,6 @@
 
 #include "absl/strings/ascii.h"
 #include "common/base/status.h"
-#include "common/probes/rare_branches.h"
 #include "jobs/snapshot/page_merger.h"
 #include "model/large_items.h"
 
@@ -100,7 +99,6 @@ absl::Status ThinArchive(const JobContext& context, const coordinator::v1::Table
       IsNeededBy(JobInfo::KIND_HISTORY, context, table)) {
     return absl::OkStatus();
   }
-  RARE_BRANCH("jobs: an archive keeps only first images");
   coordinator::v1::UpdateTableRequest update;
   update.set_archive(true);
   update.set_archive_view(coordinator::v1::STREAM_VIEW_KEYS_ONLY);

@@ -139,7 +139,7 @@ bool WritePipeline::Holds(uint64_t number) const {
 // Every write since the table's definition has left an image, or has followed one that did. A new
 // leader does not know that index, so it records each item once more.
 bool WritePipeline::HasFirstImage(const std::string& key) {
-  if (IsPending(key) || MUTANT("first-image-is-left-out")) return true;
+  if (IsPending(key)) return true;
   const auto defined = first_images_since_.find(model::TableInKey(key));
   const absl::StatusOr<std::string> value = context_.state.store().Get(key);
   if (!value.ok()) return false;

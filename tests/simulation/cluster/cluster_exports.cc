@@ -11,8 +11,6 @@ namespace ringleader::simulation {
 namespace {
 
 constexpr double kAbandonPageChance = 0.01;
-// A blocked reader gives the archive time to change to first images.
-constexpr double kBlockedPageChance = 0.1;
 
 }  // namespace
 
@@ -94,10 +92,7 @@ void Exports::TakePage(coordinator::v1::SnapshotPage page) {
     finished_.push_back(std::move(current_));
     return Send("EndSnapshot");
   }
-  if (random_.Chance(kAbandonPageChance)) return Begin();
-  const int64_t pause_ms_max = random_.Chance(kBlockedPageChance) ? 3000 : 100;
-  executor_.PostAfter(std::chrono::milliseconds(random_.Between(0, pause_ms_max)),
-                      [this] { Send("ReadSnapshot"); });
+  random_.Chance(kAbandonPageChance) ? Begin() : Later([this] { Send("ReadSnapshot"); });
 }
 
 }  // namespace ringleader::simulation

@@ -225,7 +225,6 @@ MUTANTS = [
     Mutant("unchecked-replica-votes", "24: a replica votes and leads before it is checked", "copies", True),
     Mutant("location-has-two-writers", "jobs: a clone writes to its original's backup location", "clones"),
     Mutant("new-writer-does-not-watch", "jobs: a clone that starts early takes the backup location", "clones"),
-    Mutant("first-image-is-left-out", "exports: an archive of first images records none", CLUSTER),
     Mutant("writer-token-stays", "jobs: the location's token is never renewed", "clones"),
     Mutant("copied-directory-runs-jobs", "jobs: a copied directory at its old address runs them", "clones"),
     Mutant("old-copy-keeps-serving", "nodes that an old copy has confirmed keep leading", "clones"),

@@ -118,6 +118,20 @@ TEST_F(ExportsTest, EachKeepsOneOldImageOfAnItemUntilItsEnd) {
   ASSERT_EQ(client_->Execute(DeleteById("things", "3")).message(), "");
   EXPECT_EQ(CountImages(first), 2 * kItems);
   EXPECT_THAT(Call("BeginSnapshot", first).status().message(), testing::HasSubstr("being read"));
+  // A new leader and the children of a split do not know which items have an image.
+  world_.Kill(kNode);
+  world_.Start(kNode);
+  Pass(5);
+  for (int round = 11; round <= 12; ++round) Overwrite(round);
+  coordinator::v1::SplitPartitionRequest split;
+  split.set_partition(2);
+  split.set_token(UINT64_MAX / 4 * 3);
+  ASSERT_TRUE(world_.administration()
+                  .Administer<coordinator::v1::AdminResponse>("SplitPartition", split)
+                  .ok());
+  Pass(5);
+  ASSERT_EQ(world_.Partitions().size(), 3U);
+  Overwrite(14);
   for (const auto& [reader, round] : {std::pair(&first, 0), std::pair(&second, 5)}) {
     while (!reader->request.cursor().empty()) ReadPage(*reader);
     EXPECT_THAT(reader->items_by_round, testing::ElementsAre(testing::Pair(round, kItems)));
