@@ -9,6 +9,10 @@ RUN apt-get update -q \
  && install -d -o prometheus -g prometheus /prometheus
 # On three hosts, it runs as the owner of the secrets.
 RUN chmod 1777 /prometheus
+# While deploy/upgrade has left its notice on one of three hosts, this build fails with it, and so does `up`. A pattern
+# may match nothing if another source exists.
+COPY prometheus.Dockerfile unfinished-upgrad[e] /opt/
+RUN ! cat /opt/unfinished-upgrade 2>/dev/null
 USER prometheus
 VOLUME /prometheus
 EXPOSE 9090

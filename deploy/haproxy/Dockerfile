@@ -4,8 +4,9 @@ FROM debian:trixie
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends haproxy \
  && rm -rf /var/lib/apt/lists/*
-COPY healthcheck /etc/haproxy/
-RUN chmod 0644 /etc/haproxy/healthcheck
+# While deploy/upgrade has left its notice, this build fails with it, and so does `up`.
+COPY healthcheck unfinished-upgrad[e] /etc/haproxy/
+RUN chmod 0644 /etc/haproxy/healthcheck && ! cat /etc/haproxy/unfinished-upgrade 2>/dev/null
 USER haproxy
 EXPOSE 7000 8000 8200 6379 6479
 HEALTHCHECK --interval=5s --timeout=10s --start-period=5m CMD ["bash", "/etc/haproxy/healthcheck"]
