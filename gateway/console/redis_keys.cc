@@ -7,7 +7,6 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "dynamodb/errors.h"
 #include "gateway/dynamodb/call_access.h"
 #include "google/protobuf/struct.pb.h"
@@ -115,32 +114,40 @@ absl::StatusOr<std::string> KeysJson(const data::v1::Response& response) {
   return json.Finish();
 }
 
-// Returns the value's first elements, each with its field, score or id if it has one.
-std::vector<std::pair<std::string, std::string>> ElementsOf(const redis::Value::Data& data) {
+struct ShownElement {
+  std::string label;               // its field, score or id, if it has one
+  std::vector<std::string> words;  // its value; of a stream's entry, each field and its value
+};
+
+// Returns the value's first elements.
+std::vector<ShownElement> ElementsOf(const redis::Value::Data& data) {
   constexpr redis::Span kShown = {0, kShownElementsMax};
-  std::vector<std::pair<std::string, std::string>> elements;
+  std::vector<ShownElement> elements;
+  const auto add = [&](absl::string_view label, absl::string_view value) {
+    elements.push_back({std::string(label), {std::string(value)}});
+  };
   if (const auto* text = std::get_if<std::string>(&data)) {
-    elements.emplace_back("", *text);
+    add("", *text);
   } else if (const auto* bitmap = std::get_if<redis::Bitmap>(&data)) {
-    if (const auto start = bitmap->Read({0, kShownBytesMax + 1})) elements.emplace_back("", *start);
+    if (const auto start = bitmap->Read({0, kShownBytesMax + 1})) add("", *start);
   } else if (const auto* list = std::get_if<redis::List>(&data)) {
-    for (const redis::Entry* each : list->elements().Range(kShown))
-      elements.emplace_back("", each->value);
+    for (const redis::Entry* each : list->elements().Range(kShown)) add("", each->value);
   } else if (const auto* sorted = std::get_if<redis::SortedSet>(&data)) {
     for (const auto& [score, member] : sorted->Range(kShown))
-      elements.emplace_back(redis::FormatDouble(score), member);
+      add(redis::FormatDouble(score), member);
   } else if (const auto* stream = std::get_if<redis::StreamLog>(&data)) {
-    for (const redis::StreamLog::Record& each : stream->Range(kShown))
-      elements.emplace_back(each.id.Text(), absl::StrJoin(each.words, " "));
+    for (const redis::StreamLog::Record& each : stream->Range(kShown)) {
+      ShownElement& entry = elements.emplace_back(ShownElement{each.id.Text(), {}});
+      for (const absl::string_view word : each.words) entry.words.emplace_back(word);
+    }
   } else if (const auto* hash = std::get_if<redis::Hash>(&data)) {
     for (const auto& [name, each] :
          hash->is_small() ? hash->Fields() : hash->Scan(0, kShown.end).fields)
-      elements.emplace_back(name, each);
+      add(name, each);
   } else if (const auto& set = std::get<redis::Set>(data); set.is_small()) {
-    for (const absl::string_view each : set.Members()) elements.emplace_back("", each);
+    for (const absl::string_view each : set.Members()) add("", each);
   } else {
-    for (const redis::Field& each : set.Scan(0, kShown.end).fields)
-      elements.emplace_back("", each.first);
+    for (const redis::Field& each : set.Scan(0, kShown.end).fields) add("", each.first);
   }
   if (elements.size() > kShownElementsMax) elements.resize(kShownElementsMax);
   return elements;
@@ -155,6 +162,20 @@ std::string ShownPart(absl::string_view bytes) {
     --size;
   }
   return absl::Base64Escape(bytes.substr(0, size));
+}
+
+// Leaves out the words that begin after the element's first kShownBytesMax bytes.
+void WriteElement(const ShownElement& element, dynamodb::JsonWriter& json) {
+  json.Object().Text("label", ShownPart(element.label)).Array("words");
+  bool is_cut = element.label.size() > kShownBytesMax;
+  size_t bytes = 0;
+  for (const std::string& word : element.words) {
+    is_cut = is_cut || bytes > kShownBytesMax || word.size() > kShownBytesMax;
+    if (bytes > kShownBytesMax) break;
+    json.Text(ShownPart(word));
+    bytes += word.size() + 1;
+  }
+  json.End().Boolean("isCut", is_cut).End();
 }
 
 // A value that is being shown, and the pages that have been read for it.
@@ -191,11 +212,7 @@ void ShowValue(gateway::Worker& worker, const std::shared_ptr<ShownValue>& shown
   dynamodb::JsonWriter json;
   json.Text("type", redis::TypeName(shown->value.data.index()));
   json.Integer("count", static_cast<int64_t>(shown->value.count())).Array("elements");
-  for (const auto& [label, text] : elements) {
-    json.Object().Text("label", ShownPart(label));
-    json.Text("value", ShownPart(text));
-    json.Boolean("isCut", label.size() > kShownBytesMax || text.size() > kShownBytesMax).End();
-  }
+  for (const ShownElement& element : elements) WriteElement(element, json);
   shown->done(json.Finish());
 }
 

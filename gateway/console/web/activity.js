@@ -3,7 +3,7 @@
 import { inspect } from "./api.js";
 import { element, fill, find, formatNumber, formatTime, note, table } from "./dom.js";
 import { keepFresh } from "./page.js";
-import { storedText } from "./text.js";
+import { decodeBytes, storedText } from "./text.js";
 
 /**
  * The messages of inspection.proto.
@@ -24,10 +24,16 @@ const order = find("activity-order", HTMLSelectElement);
 /** @param {Subject} [subject] */
 const tableOf = (subject) => (subject?.index ? `${subject.table}/index/${subject.index}` : subject?.table || "–");
 
+/** Reverses the escapes of C, with which the servers report a key. @param {string} escaped */
+const unescapeKey = (escaped) => decodeBytes(btoa(String.fromCharCode(...new TextEncoder().encode(escaped))
+  .replace(/\\(?:x([\da-f]{2})|(.))/g, (_, hex, /** @type {string} */ other) =>
+    (hex ? String.fromCharCode(parseInt(hex, 16)) : { n: "\n", r: "\r", t: "\t" }[other] ?? other))));
+
 /** @param {Subject} [subject] */
 function keyOf(subject) {
   if (!subject?.key) return element("span", "muted", subject?.keyIsHidden ? "hidden" : "–");
-  return storedText(subject.key + (subject.keyIsPartial ? "…" : ""));
+  const key = unescapeKey(subject.key);
+  return storedText(key + (subject.keyIsPartial ? "…" : ""), Array.from(key).length);
 }
 
 /** Uses the words of `ringctl slow`. @param {SlowRequest} request */

@@ -52,7 +52,7 @@ export class ApiError extends Error {
   /** @param {string} type such as AccessDeniedException @param {string} message */
   constructor(type, message) {
     const words = type.replace(/Exception$/, "").replace(/(?<=[a-z])[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
-    super(`${words === "Validation" ? "Invalid request" : words}: ${message}`);
+    super(message.startsWith(words) ? message : `${words === "Validation" ? "Invalid request" : words}: ${message}`);
     this.type = type;
     /** Repeating the call cannot help. */
     this.isRefusal = /AccessDenied|Signature|UnrecognizedClient|ExpiredToken|MissingAuthentication/.test(type);
@@ -127,9 +127,14 @@ async function send(path, request, isRead) {
   throw response.status >= 500 && !isRead ? failure(error.message.replace(/\.?$/, ".")) : error;
 }
 
+/** Returns whether a PartiQL statement changes something. @param {string} statement */
+export const isWriteStatement = (statement) =>
+  /^\s*(insert|update|delete|from)\b/i.test(statement.replace(/--[^\n]*|\/\*.*?\*\//gs, " "));
+
 /** @param {string} service @param {string} path @param {Record<string, string>} headers */
 async function post(service, path, headers = {}, body = "") {
-  const isRead = READ.test(headers["x-amz-target"] ?? path);
+  const call = headers["x-amz-target"] ?? path;
+  const isRead = call.endsWith(".ExecuteStatement") ? !isWriteStatement(JSON.parse(body).Statement) : READ.test(call);
   const signal = isRead ? reads.signal : undefined;
   const signed = await sign(service, path, headers, body);
   return send(path, { method: "POST", headers: signed, body, signal }, isRead || !body);

@@ -10,12 +10,14 @@ import { fillIfAllowed, ifAllowed, keepFresh } from "./page.js";
  * Backup of coordinator.proto. Times are microseconds since 1970.
  * @typedef {{id: string, name: string, table: {name: string}, state: string, continuous: boolean, timeUs: string,
  *   latestUs: string, bytes: string, failure: string, recording: boolean, retentionDays: number, formation: string,
- *   wholeCluster: boolean, inexact: {afterUs: string, beforeUs: string}[]}} Backup
+ *   wholeCluster: boolean, partOf: string, inexact: {afterUs: string, beforeUs: string}[]}} Backup
  */
 
 // Each refresh lists the backup location, which may be a bucket that charges for requests.
 const BUSY_REFRESH_MS = 2000;
 const IDLE_REFRESH_MS = 15_000;
+// The cluster's warnings that concern backups. The Overview shows the others.
+const OWN_WARNING = /\(job \w+\)$|^(no )?backup |clock/i;
 // Without a zone, the hour in which summer time ends would be ambiguous.
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 const AGO = /^(\d{1,6}) (second|minute|hour|day)s? ago$/;
@@ -111,7 +113,8 @@ function restoreToTime(history) {
 /** @param {Backup} backup */
 const deleteBackup = (backup) => askToDelete({
   title: `Delete the backup ${backup.name}`, name: backup.name, after: showBackups,
-  consequence: `This permanently deletes this backup of the table ${backup.table.name}.`,
+  consequence: `This permanently deletes this backup of ${
+    backup.wholeCluster ? "the whole cluster, with its backup of each table" : `the table ${backup.table.name}`}.`,
   action: () => dynamodb("DeleteBackup", { BackupArn: arnOf(backup) }),
 });
 
@@ -137,9 +140,11 @@ const backupTable = (backups) => table(backups, [
   ["Time", (backup) => (Number(backup.timeUs) ? isoTime(backup.timeUs, Math.floor) : "–")],
   ["Size", (backup) => formatSize(Number(backup.bytes)), "number"],
   ["Problem", problemOf],
-  ["", (backup) => (backup.wholeCluster || backup.state === "STATE_CREATING" ? "" : element("span", "",
-    isAvailable(backup) ? button("Restore", () => restoreBackup(backup), backup.id) : "",
-    button("Delete", () => deleteBackup(backup), backup.id))), "number"],
+  // A part of a cluster's backup is deleted with the whole.
+  ["", (backup) => (backup.state === "STATE_CREATING" ? "" : element("span", "",
+    isAvailable(backup) && !backup.wholeCluster ? button("Restore", () => restoreBackup(backup), backup.id) : "",
+    backups.some(({ id }) => id === backup.partOf) ? ""
+      : button("Delete", () => deleteBackup(backup), backup.id))), "number"],
 ], "There are no backups.");
 
 /** @type {() => Promise<void>} */
@@ -150,7 +155,8 @@ const showBackups = keepFresh("backups", async () => {
   // The warnings come first, because they explain a location that cannot be listed.
   await fillIfAllowed("backup-warnings", async () => {
     const { hasStatus, warnings, alarms } = await describeCluster();
-    fill("backup-warnings", ...(hasStatus ? warnings : alarms).map((text) => alarm(text, "warn")));
+    const shown = hasStatus ? warnings.filter((text) => OWN_WARNING.test(text)) : alarms;
+    fill("backup-warnings", ...shown.map((text) => alarm(text, "warn")));
   });
   await fillIfAllowed("schedule-list", async () => fill("schedule-list", await scheduleTable(showBackups)));
   /** @type {{backups: Backup[], formation: string}} */

@@ -2,10 +2,10 @@
 
 import { ApiError, describeTable, dynamodb, listTables, serverTimeMs } from "./api.js";
 import { element, fill, find, formatTime, note, table } from "./dom.js";
-import { button, offer, reporting } from "./forms.js";
+import { button, offer, Pager, reporting } from "./forms.js";
 import { formatValue } from "./notation.js";
-import { ifAllowed, keepFresh } from "./page.js";
-import { decodeBytes, storedText } from "./text.js";
+import { ifAllowed, keepFresh, rememberSettings } from "./page.js";
+import { decodeBytes, storedNotation, storedText } from "./text.js";
 
 /** @typedef {import("./items.js").Item} Item @typedef {import("./tables.js").Table} Table */
 
@@ -20,12 +20,13 @@ const EXPIRED_FOR_SECONDS_MAX = 5 * 365 * 86400; // An older time is no expiry t
 const choice = find("bucket-name", HTMLSelectElement);
 const prefix = find("bucket-prefix", HTMLInputElement);
 const valueCard = find("bucket-value", HTMLElement);
-const nextPage = find("bucket-next", HTMLButtonElement);
+/** @type {Pager<unknown>} */
+const pager = new Pager("bucket-previous", "bucket-next");
 /** Whether each table is a bucket, since the page was opened. @type {Map<string, boolean>} */
 const verdicts = new Map();
 let isAnyTableHidden = false;
-/** What the page is to show. @type {{name?: string, wanted: string, start?: unknown, key?: string}} */
-let position = { wanted: "" };
+/** What the page is to show. @type {{name?: string, wanted: string, starts: unknown[], key?: string}} */
+let position = { wanted: "", starts: [undefined] };
 /** @type {Item[]} */
 let shownItems = [];
 
@@ -40,9 +41,11 @@ export async function isBucket({ TableName, TableStatus, KeySchema, AttributeDef
   return !sample?.Items.length || sample.Items.some(isEntry);
 }
 
-/** @param {Item} item */
-const valueOf = ({ value }) =>
-  (!value ? "" : value.B === undefined ? value.S ?? formatValue(value) : decodeBytes(value.B));
+/** @param {Item} item @param {number} [length] */
+function valueOf({ value = { S: "" } }, length) {
+  const text = value.B === undefined ? value.S : decodeBytes(value.B);
+  return text === undefined ? storedNotation(formatValue(value), length) : storedText(text, length);
+}
 
 /** @param {Item} item */
 function hasExpired({ expires }) {
@@ -56,7 +59,7 @@ function showValue(key) {
   position.key = item?.key.S;
   valueCard.hidden = !item;
   if (!item) return;
-  fill("bucket-value", element("h2", "", storedText(item.key.S ?? "")), element("pre", "", storedText(valueOf(item))));
+  fill("bucket-value", element("h2", "", storedText(item.key.S ?? "")), element("pre", "", valueOf(item)));
 }
 
 /** @param {Table} described @param {string} wanted prefix @param {unknown} ExclusiveStartKey */
@@ -79,7 +82,8 @@ function readPage({ TableName, KeySchema }, wanted, ExclusiveStartKey) {
 
 /** Returns the number of its reads. @param {Table} described */
 async function showKeys(described) {
-  const { name, wanted, start } = position;
+  const { name, wanted, starts } = position;
+  const start = starts.at(-1);
   /** @type {Item[]} */
   const items = [];
   let next = start;
@@ -92,14 +96,13 @@ async function showKeys(described) {
   shownItems = items;
   fill("bucket-keys", table(items, [
     ["Key", ({ key }) => storedText(key.S ?? "")],
-    ["Value", (item) => storedText(valueOf(item), CELL_CHARACTERS_MAX)],
+    ["Value", (item) => valueOf(item, CELL_CHARACTERS_MAX)],
     ["Expires", ({ expires }) => (expires?.N ? formatTime(Number(expires.N)) : "never")],
     ["", ({ key }) => button("View", () => { showValue(key.S); valueCard.focus(); }, key.S), "number"],
   ], next ? "No key has matched so far. The next page continues the search."
     : start ? "There are no more keys." : "No key was found."));
   showValue(position.key);
-  nextPage.hidden = !next;
-  nextPage.onclick = () => moveTo({ name, wanted, start: next });
+  pager.show(starts, next, (turned) => moveTo({ name, wanted, starts: turned }));
   return reads;
 }
 
@@ -139,17 +142,22 @@ const refresh = keepFresh("buckets", async () => {
 /** @param {typeof position} next */
 function moveTo(next) {
   position = next;
-  refresh();
+  return refresh();
 }
 
-/** @param {string} [name] */
-export function openBuckets(name) {
-  position = { name, wanted: prefix.value = "" };
+/** @param {string | undefined} name @param {unknown} _index @param {URLSearchParams} settings */
+export function openBuckets(name, _index, settings) {
+  position = { name, wanted: prefix.value = settings.get("prefix") ?? "", starts: [undefined] };
   verdicts.clear();
   isAnyTableHidden = false;
-  valueCard.hidden = nextPage.hidden = true;
+  valueCard.hidden = true;
+  pager.clear();
   fill("bucket-keys");
 }
 
-find("bucket-form", HTMLFormElement).onsubmit = reporting(() => moveTo({ name: position.name, wanted: prefix.value }));
+find("bucket-form", HTMLFormElement).onsubmit = reporting(() => {
+  rememberSettings(`buckets/${position.name ?? ""}`, { prefix: prefix.value });
+  pager.clear();
+  moveTo({ name: position.name, wanted: prefix.value, starts: [undefined] });
+});
 choice.onchange = () => { location.hash = `buckets/${choice.value}`; };

@@ -13,6 +13,8 @@ import { element, fill, find, formatNumber, swatch } from "./dom.js";
 const WINDOW_MIN_MS = 60_000;
 const WINDOW_MAX_MS = 300_000;
 const CURRENT_MS = 15_000; // The legend shows no value that is older than this.
+const TIME_LABELS = 5;
+const ALL_LABELS_WIDTH_MIN = 480;
 const COLORS = ["#3b76e0", "#1fa58f", "#9268e0", "#d9669f"];
 
 const requestsOf = (/** @type {{requestsWithin: number[]}} */ counts) => counts.requestsWithin.at(-1) ?? 0;
@@ -82,8 +84,10 @@ class LiveChart {
             type: "linear",
             grid: { ...grid, display: false },
             ticks: {
-              ...ticks, count: 5, maxRotation: 0, align: "inner",
-              callback: (ms) => new Date(ms).toLocaleTimeString(undefined, { hourCycle: "h23" }),
+              ...ticks, count: TIME_LABELS, maxRotation: 0, align: "inner",
+              // A narrow chart has room for every second label.
+              callback: (ms, i) => (i % 2 > 0 && canvas.clientWidth < ALL_LABELS_WIDTH_MIN ? ""
+                : new Date(ms).toLocaleTimeString(undefined, { hourCycle: "h23" })),
             },
           },
           y: {

@@ -156,7 +156,8 @@ function showPartitions(cluster) {
     ["Parent", (split) => split.parent],
     ["Children", (split) => `${split.lower}, ${split.upper}`],
     ["At token", (split) => element("code", "", split.token)],
-    ["Split for", (split) => reasons.get(split.lower) || reasons.get(split.upper) || "–"],
+    // Only a split's children keep its reason, until both have split too.
+    ["Split for", ({ lower, upper }) => (reasons.get(lower) ?? reasons.get(upper) ?? "no longer recorded") || "–"],
   ], "No partition has been split."));
 }
 
@@ -167,5 +168,5 @@ const reading = (show) => async () => {
 };
 
 keepFresh("overview", reading(showOverview),
-  () => lastRead && showTiles({ ...lastRead, hasStatus: false, alarms: [] }));
+  { whenOld: () => lastRead && showTiles({ ...lastRead, hasStatus: false, alarms: [] }) });
 find("partition-order", HTMLSelectElement).onchange = keepFresh("partitions", reading(showPartitions));

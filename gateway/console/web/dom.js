@@ -2,6 +2,8 @@
 
 /** @typedef {Node | string} Content */
 
+const UNWRAPPED_CHARACTERS_MAX = 32; // A longer cell may wrap, so that it does not push the others out of view.
+
 /**
  * Returns the element of index.html with this id.
  * @template {Element} T
@@ -14,6 +16,17 @@ export function find(id, type) {
   return found;
 }
 
+/**
+ * Focuses the control that has replaced `old`: an equal one, or else the one with the same subject.
+ * @param {Element} parent @param {Element | null} old
+ */
+export function focusSuccessor(parent, old) {
+  const subject = old?.getAttribute("data-subject");
+  const controls = /** @type {HTMLElement[]} */ ([...parent.querySelectorAll("a, button")]);
+  const related = controls.filter((each) => (subject ? each.dataset.subject === subject : each.isEqualNode(old)));
+  (related.find((each) => each.textContent === old?.textContent) ?? related[0])?.focus({ preventScroll: true });
+}
+
 /** @param {string} id @param {Content[]} children */
 export function fill(id, ...children) {
   const parent = find(id, Element);
@@ -24,9 +37,7 @@ export function fill(id, ...children) {
   const scrolled = parent.querySelector(".scroll")?.scrollLeft ?? 0;
   const focused = parent.querySelector(":focus");
   parent.replaceChildren(...next.childNodes);
-  for (const control of parent.querySelectorAll("a, button")) {
-    if (control instanceof HTMLElement && control.isEqualNode(focused)) control.focus({ preventScroll: true });
-  }
+  if (focused) focusSuccessor(parent, focused);
   if (scrolled > 0) parent.querySelector(".scroll")?.scrollTo(scrolled, 0);
 }
 
@@ -81,6 +92,7 @@ export function table(rows, columns, empty) {
   const head = element("tr", "", ...columns.map(([title, , kind]) => element("th", kind ?? "", title)));
   const body = rows.map((row) => element("tr", "", ...columns.map(([title, cell, kind]) => {
     const view = element("td", kind ?? "", cell(row));
+    view.classList.toggle("long", title !== "" && (view.textContent ?? "").length > UNWRAPPED_CHARACTERS_MAX);
     // A narrow window shows the title above the cell.
     view.dataset.title = typeof title === "string" ? title : title.textContent ?? "";
     return view;
@@ -111,5 +123,8 @@ export function formatBytes(bytes) {
 export const formatSize = (bytes) => (bytes > 0 ? formatBytes(bytes) : "–");
 
 /** @param {number} seconds since 1970 */
-export const formatTime = (seconds) =>
-  new Date(seconds * 1000).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
+export function formatTime(seconds) {
+  const time = new Date(seconds * 1000);
+  if (Number.isNaN(time.getTime())) return `${seconds} s since 1970`; // A Date ends in the year 275760.
+  return time.toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
+}

@@ -1,15 +1,18 @@
 // Form controls, and the one way in which the user's actions run, ask and fail.
 
 import { AbandonedRead } from "./api.js";
-import { element, fill, find, messageOf, note, sentence } from "./dom.js";
+import { element, fill, find, focusSuccessor, messageOf, note, sentence } from "./dom.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 
+const SUCCESS_SHOWN_MS = 5000;
+
 const actionError = find("action-error", HTMLElement);
+let successTimer = 0;
 
 // The second click of a double click would repeat a quick action, or press a button of the dialog that it has opened.
 addEventListener("click", (event) => {
-  if (event.detail < 2 || !(event.target instanceof HTMLButtonElement)) return;
+  if (event.detail < 2 || !(event.target instanceof HTMLButtonElement) || event.target.closest(".pager")) return;
   event.preventDefault();
   event.stopPropagation();
 }, { capture: true });
@@ -25,6 +28,19 @@ function showError(error, { left, top }) {
   actionError.scrollIntoView({ block: "nearest" });
 }
 
+/** @param {Element} control */
+function placeBelow(control) {
+  const { left, bottom } = control.getBoundingClientRect();
+  return { left: left + scrollX, top: bottom + scrollY };
+}
+
+/** Confirms a change whose effect may not be on the page. @param {string} text */
+function showSuccess(text) {
+  fill("action-success", text);
+  clearTimeout(successTimer);
+  successTimer = setTimeout(() => fill("action-success"), SUCCESS_SHOWN_MS);
+}
+
 /**
  * Returns an event handler that runs `action`, unless that is still running, and shows a failure beside its control.
  * @param {() => unknown} action
@@ -34,8 +50,7 @@ export function reporting(action) {
     event.preventDefault();
     const control = /** @type {HTMLElement} */ (event.currentTarget);
     if (control.ariaBusy) return;
-    const { left, bottom } = control.getBoundingClientRect();
-    const place = { left: left + scrollX, top: bottom + scrollY };
+    const place = placeBelow(control);
     actionError.hidePopover();
     control.ariaBusy = "true";
     try {
@@ -46,6 +61,62 @@ export function reporting(action) {
       control.ariaBusy = null;
     }
   };
+}
+
+/**
+ * The buttons that turn the pages of a list. Each click turns one page, also while the last one is still being read.
+ * A list is addressed by `starts`, the positions of all its pages up to the one that is shown.
+ * @template Position
+ */
+export class Pager {
+  /** @type {{starts: Position[], next?: Position, turnTo: (starts: Position[]) => Promise<void>} | undefined} */
+  #shown;
+  /** The clicks that wait for their turn. @type {HTMLButtonElement[]} */
+  #clicks = [];
+
+  /** @param {string} previousId @param {string} nextId */
+  constructor(previousId, nextId) {
+    this.previous = find(previousId, HTMLButtonElement);
+    this.next = find(nextId, HTMLButtonElement);
+    for (const control of [this.previous, this.next]) {
+      control.onclick = () => this.#clicks.push(control) === 1 && this.#turn();
+    }
+    this.clear();
+  }
+
+  /**
+   * @param {Position[]} starts @param {Position | undefined} next
+   * @param {(starts: Position[]) => Promise<void>} turnTo Reads a page, and calls this method again.
+   */
+  show(starts, next, turnTo) {
+    this.#shown = { starts, next, turnTo };
+    // Both keep their places, so that a further click does not hit the other one.
+    this.previous.classList.toggle("absent", starts.length < 2);
+    this.next.classList.toggle("absent", !next);
+  }
+
+  /** Hides the buttons, and drops the waiting clicks, when another list begins. */
+  clear() {
+    this.show([], undefined, async () => {});
+    this.#clicks.splice(1);
+  }
+
+  async #turn() {
+    actionError.hidePopover();
+    for (; this.#clicks.length > 0 && this.#shown; this.#clicks.shift()) {
+      const [control] = this.#clicks;
+      const { starts, next, turnTo } = this.#shown;
+      const wanted = control === this.previous ? starts.slice(0, -1) : next ? [...starts, next] : [];
+      control.ariaBusy = "true";
+      try {
+        if (wanted.length > 0) await turnTo(wanted);
+      } catch (error) {
+        showError(error, placeBelow(control));
+        this.#clicks.splice(1);
+      }
+      control.ariaBusy = null;
+    }
+  }
 }
 
 /**
@@ -72,6 +143,12 @@ export function offer(control, prompt, names, chosen = control.value) {
 export const input = (properties) =>
   Object.assign(element("input", ""), { spellcheck: false, autocomplete: "off" }, properties);
 
+/** Returns a typed name. A space at its end would be stored, and hardly be seen. @param {HTMLInputElement} control */
+export function typedName({ value }) {
+  if (value !== value.trim()) throw new Error(`The name "${value}" begins or ends with a space. Remove it.`);
+  return value;
+}
+
 /** @param {Record<string, string>} choices the text of each value @param {string} [chosen] */
 export const select = (choices, chosen) => element("select", "",
   ...Object.entries(choices).map(([value, text]) => new Option(text, value, false, value === chosen)));
@@ -91,6 +168,7 @@ export const plainButton = (text, onclick) => Object.assign(element("button", ""
 /** Closes what belongs to the page that the user leaves. */
 export function closeDialogs() {
   actionError.hidePopover();
+  fill("action-success");
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
 }
 
@@ -98,7 +176,13 @@ export function closeDialogs() {
 function openDialog(title, kind, form) {
   const dialog = Object.assign(element("dialog", kind, form), { ariaLabel: title });
   if (document.querySelector("dialog[open]")) return dialog;
-  dialog.onclose = () => dialog.remove();
+  const opener = document.activeElement;
+  const part = opener?.parentElement?.closest("[id]");
+  dialog.onclose = () => {
+    dialog.remove();
+    // A refresh may have replaced the button meanwhile.
+    if (part && !opener?.isConnected) focusSuccessor(part, opener);
+  };
   document.body.append(dialog);
   dialog.showModal();
   return dialog;
@@ -110,35 +194,56 @@ export function show(title, ...content) {
   const dialog = openDialog(title, "", element("div", "stack", bar, ...content));
 }
 
+/** Makes the Escape key ask before it discards input. @param {HTMLDialogElement} dialog */
+function guardInput(dialog) {
+  const contents = () => JSON.stringify(Array.from(dialog.querySelectorAll("input, select, textarea"),
+    (control) => /** @type {HTMLInputElement} */ (control).value));
+  const opened = contents();
+  // A browser ignores every second refusal of the event `cancel`.
+  dialog.onkeydown = (event) => {
+    if (event.key !== "Escape" || contents() === opened) return;
+    event.preventDefault();
+    if (confirm("Discard your changes?")) dialog.close();
+  };
+}
+
 /**
- * Opens a dialog. It closes when `action` succeeds, and then runs `after`. If `action` fails, the dialog shows the
- * error and keeps the input.
- * @param {{title: string, submit: string, isDestructive?: boolean, action: () => Promise<unknown>,
+ * Opens a dialog. It closes when `action` succeeds, shows `success`, and then runs `after`. If `action` fails, the
+ * dialog shows the error and keeps the input.
+ * @param {{title: string, submit: string, isDestructive?: boolean, success?: string, action: () => Promise<unknown>,
  *   after?: () => Promise<unknown> | void}} options
  * @param {Content[]} content
  */
-export function ask({ title, submit, isDestructive, action, after }, ...content) {
+export function ask({ title, submit, isDestructive, success, action, after }, ...content) {
   const error = Object.assign(element("p", "alarm"), { role: "alert" });
-  const confirm = element("button", isDestructive ? "primary danger" : "primary", submit);
+  const proceed = element("button", isDestructive ? "primary danger" : "primary", submit);
   const cancel = plainButton("Cancel", () => dialog.close());
   const form = element("form", "stack", element("h2", "", title), ...content, error,
-    element("div", "bar", element("span", ""), cancel, confirm));
+    element("div", "bar", element("span", ""), cancel, proceed));
   const dialog = openDialog(title, "question", form);
+  if (!isDestructive) guardInput(dialog);
+  const middle = () => ({ left: innerWidth / 3, top: scrollY + innerHeight / 3 });
   form.onsubmit = async (event) => {
     event.preventDefault();
     const page = location.hash;
     error.replaceChildren();
-    confirm.disabled = cancel.disabled = true;
+    proceed.disabled = cancel.disabled = true;
     try {
       await action();
-      dialog.close();
+    } catch (cause) {
+      proceed.disabled = cancel.disabled = false;
+      // The Escape key and the browser's Back can close the dialog while its call is in progress.
+      if (!dialog.open) return showError(cause, middle());
+      error.append(sentence(messageOf(cause) || "The page was refreshed meanwhile. Try again."));
+      return proceed.focus();
+    }
+    dialog.close();
+    if (success) showSuccess(success);
+    try {
       if (location.hash === page) await after?.();
     } catch (cause) {
-      confirm.disabled = cancel.disabled = false;
-      // The Escape key and the browser's Back can close the dialog while its call is in progress.
-      if (!dialog.open) return showError(cause, { left: innerWidth / 3, top: scrollY + innerHeight / 3 });
-      error.append(sentence(messageOf(cause) || "The page was refreshed meanwhile. Try again."));
-      confirm.focus();
+      if (cause instanceof AbandonedRead) return;
+      showError(`The change was made, but this page does not show it yet. ${messageOf(cause)}`, middle());
     }
   };
 }

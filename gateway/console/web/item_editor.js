@@ -2,9 +2,9 @@
 
 import { dynamodb, hasType, itemCall, UnknownOutcome } from "./api.js";
 import { element, messageOf, note } from "./dom.js";
-import { ask, field, input, plainButton, row, select } from "./forms.js";
-import { formatValue, isSame, parseValue } from "./notation.js";
-import { INVISIBLE, storedText } from "./text.js";
+import { ask, field, input, plainButton, row, select, typedName } from "./forms.js";
+import { binaryOf, formatValue, isSame, parseValue } from "./notation.js";
+import { INVISIBLE, storedNotation } from "./text.js";
 
 /**
  * @typedef {import("./items.js").Item} Item @typedef {import("./items.js").Value} Value
@@ -29,12 +29,11 @@ const TYPES = {
 export function readValue(type, text) {
   if (type === "NULL") return { NULL: true };
   if (type === "S") return { S: text };
-  if (type === "B") return { B: text.trim().replace(/^base64:/, "") };
   const [name, example] = TYPES[type];
-  const advice = `Write a ${name.toLowerCase()} such as ${example}`;
+  const advice = `Write a ${name.toLowerCase()}${type === "B" ? " value" : ""} such as ${example}`;
   let value;
   try {
-    value = parseValue(text);
+    value = type === "B" ? binaryOf(text.trim().replace(/^base64:/, "")) : parseValue(text);
   } catch (error) {
     throw new Error(`${advice}: ${messageOf(error)}.`);
   }
@@ -45,22 +44,29 @@ export function readValue(type, text) {
 /** @param {string} name @param {Value} value @param {"key" | "fixed key" | "other"} role */
 function attributeFields(name, value, role) {
   // A line of input cannot hold every name either. Such a name is shown in quotes, and cannot be changed.
-  const isPlain = !/[\t\n]/.test(name) && name.search(INVISIBLE) < 0;
+  const isPlain = !/[\t\n]|^\s|\s$/.test(name) && name.search(INVISIBLE) < 0;
   const nameInput = input(
     { value: isPlain ? name : formatValue({ S: name }), required: true, readOnly: role !== "other" || !isPlain });
   const names = Object.fromEntries(Object.entries(TYPES).map(([type, [text]]) => [type, text]));
   const shownType = (value.S ?? "").search(INVISIBLE) < 0 ? Object.keys(value)[0] : "QUOTED";
   const type = Object.assign(select(names, shownType), { disabled: role !== "other" });
-  const text = Object.assign(element("textarea", ""), { spellcheck: false, readOnly: role === "fixed key" });
-  text.value = shownType === "S" ? value.S ?? "" : value.NULL || role === "key" ? "" : formatValue(value);
-  text.rows = Math.min(text.value.split("\n").length + Math.floor(text.value.length / 30), 6);
-  const showType = () => Object.assign(text, { placeholder: TYPES[type.value][1], disabled: type.value === "NULL" });
+  const shown = shownType === "S" ? value.S ?? "" : value.NULL || role === "key" ? "" : formatValue(value);
+  const rows = Math.min(shown.split("\n").length + Math.floor(shown.length / 30), 6);
+  // In a new key, Enter submits the dialog and does not become a part of the key.
+  /** @type {HTMLInputElement | HTMLTextAreaElement} */
+  let text = input();
+  if (role !== "key") text = Object.assign(element("textarea", ""), { spellcheck: false, rows, value: shown });
+  text.readOnly = role === "fixed key";
+  const showType = () => Object.assign(text, {
+    placeholder: TYPES[type.value][1], disabled: type.value === "NULL", className: type.value === "S" ? "" : "notation",
+  });
   type.onchange = showType;
   showType();
   /** @returns {[string, Value]} */
   function read() {
+    const givenName = isPlain ? typedName(nameInput) : name;
     try {
-      return [isPlain ? nameInput.value : name, readValue(type.value, text.value)];
+      return [givenName, readValue(type.value, text.value)];
     } catch (error) {
       throw new Error(`The value of ${nameInput.value} is not valid. ${messageOf(error)}`);
     }
@@ -137,18 +143,30 @@ function conditionalWrites(described, refusal) {
   };
 }
 
-/** Returns an update that names only the changed attributes. @param {Item} before @param {Item} after */
-function updateOf(before, after) {
+/**
+ * Sends an update that names only the changed attributes. Its errors name them too, and not their placeholders.
+ * @param {object} address @param {Item} before @param {Item} after
+ */
+async function update(address, before, after) {
   const changed = Object.keys({ ...before, ...after })
     .filter((name) => !isSame(valueIn(before, name), valueIn(after, name)));
   const values = changed.flatMap((name, i) => (valueIn(after, name) ? [[`:${i}`, after[name]]] : []));
   const sets = changed.flatMap((name, i) => (valueIn(after, name) ? [`#${i}=:${i}`] : []));
   const removals = changed.flatMap((name, i) => (valueIn(after, name) ? [] : [`#${i}`]));
-  return {
-    UpdateExpression: `${sets.length ? `SET ${sets}` : ""} ${removals.length ? `REMOVE ${removals}` : ""}`,
-    ExpressionAttributeNames: Object.fromEntries(changed.map((name, i) => [`#${i}`, name])),
-    ExpressionAttributeValues: values.length ? Object.fromEntries(values) : undefined,
-  };
+  try {
+    await itemCall("UpdateItem", {
+      ...address,
+      UpdateExpression: `${sets.length ? `SET ${sets}` : ""} ${removals.length ? `REMOVE ${removals}` : ""}`,
+      ExpressionAttributeNames: Object.fromEntries(changed.map((name, i) => [`#${i}`, name])),
+      ExpressionAttributeValues: values.length ? Object.fromEntries(values) : undefined,
+    });
+  } catch (error) {
+    if (error instanceof Error && hasType(error, "ValidationException")) {
+      error.message = error.message.replace(/ExpressionAttribute\w+/, "The item")
+        .replace(/for key [:#](\d+)$/, (_, i) => `in the attribute ${changed[i]}`);
+    }
+    throw error;
+  }
 }
 
 /** @param {Table} described @param {Refresh} after */
@@ -166,7 +184,8 @@ export function createItem(described, after) {
       ConditionExpression: "attribute_not_exists(#key)", ExpressionAttributeNames: { "#key": keyNames[0] },
     }), Item, Item);
   };
-  ask({ title: `Create an item in ${described.TableName}`, submit: "Create", action, after }, ...fields.content);
+  ask({ title: `Create an item in ${described.TableName}`, submit: "Create", action, after,
+    success: "The item was created." }, ...fields.content);
 }
 
 /** @param {Table} described @param {Item} listed @param {Refresh} after */
@@ -177,13 +196,13 @@ export async function editItem(described, listed, after) {
   const action = async () => {
     const edited = fields.read();
     if (!isSame(edited, item)) {
-      await write(() => itemCall("UpdateItem", { ...addressOf(described, item), Version, ...updateOf(item, edited) }),
-        item, edited);
+      await write(() => update({ ...addressOf(described, item), Version }, item, edited), item, edited);
     } else if (!isSame((await readItem(described, item)).Item, item)) {
       throw new Error(CHANGED);
     }
   };
-  ask({ title: `Edit an item of ${described.TableName}`, submit: "Save", action, after }, ...fields.content);
+  ask({ title: `Edit an item of ${described.TableName}`, submit: "Save", action, after,
+    success: "The item was saved." }, ...fields.content);
 }
 
 /** @param {Table} described @param {Item} listed @param {Refresh} after */
@@ -191,6 +210,6 @@ export async function deleteItem(described, listed, after) {
   const { item, Version } = await currentItem(described, listed);
   const write = conditionalWrites(described, CHANGED);
   const action = () => write(() => itemCall("DeleteItem", { ...addressOf(described, item), Version }), item);
-  ask({ title: `Delete this item of ${described.TableName}`, submit: "Delete", isDestructive: true, action, after },
-    element("pre", "", storedText(formatValue({ M: item }))));
+  ask({ title: `Delete this item of ${described.TableName}`, submit: "Delete", isDestructive: true, action, after,
+    success: "The item was deleted." }, element("pre", "", storedNotation(formatValue({ M: item }))));
 }

@@ -1,14 +1,15 @@
 // The Items page, which runs scans, queries, vector searches and PartiQL statements.
 
-import { describeTable, dynamodb, listTables } from "./api.js";
-import { element, find, formatCount, formatTime, table } from "./dom.js";
-import { button, offer, reporting, show } from "./forms.js";
+import { describeTable, dynamodb, isWriteStatement, listTables } from "./api.js";
+import { element, find, formatCount, formatTime, note, table } from "./dom.js";
+import { button, offer, Pager, reporting, show } from "./forms.js";
 import { createItem, deleteItem, editItem } from "./item_editor.js";
-import { formatValue } from "./notation.js";
+import { clearCount, offerCount } from "./match_count.js";
+import { formatValue, jsonLines } from "./notation.js";
 import { ifAllowed, keepFresh } from "./page.js";
 import { searchFields } from "./search_form.js";
 import { findSimilar, vectorIndexesOf } from "./similar.js";
-import { storedText } from "./text.js";
+import { storedNotation, storedText } from "./text.js";
 
 /**
  * @typedef {{S?: string, N?: string, B?: string, BOOL?: boolean, NULL?: true, SS?: string[], NS?: string[],
@@ -32,30 +33,33 @@ const statement = find("statement", HTMLTextAreaElement);
 const tableChoice = find("item-table", HTMLSelectElement);
 const results = find("results", HTMLElement);
 const run = find("run", HTMLButtonElement);
-const nextPage = find("next-page", HTMLButtonElement);
-const previousPage = find("previous-page", HTMLButtonElement);
+/** @type {Pager<unknown>} */
+const pager = new Pager("previous-page", "next-page");
 const searchForm = find("search-form", HTMLFormElement);
 let newestRun = 0;
 /** @type {{name?: string, index?: string}} */
 let opened = {};
-/** The step that the page still needs after it was opened. @type {(() => Promise<void>) | undefined} */
-let opening;
+let needsForm = false;
+/** The page's next refresh is to run `reload`. A search of the user's takes its place. */
+let needsItems = false;
+/** When the read of the shown items began, by performance.now(). @type {number | undefined} */
+let itemsReadMs;
 /** Repeats the last search that has succeeded. @type {() => Promise<void>} */
 let reload = async () => {};
 
 /** @param {Item} item */
-const showItem = (item) => show("Item in DynamoDB JSON", element("pre", "", JSON.stringify(item, null, 2)));
+const showItem = (item) => show("Item in DynamoDB JSON", element("pre", "", ...jsonLines(item)));
 
 /** @param {Value} value */
 const valueCell = (value) => (value.S !== undefined ? storedText(value.S, CELL_CHARACTERS_MAX)
-  : element("code", "", storedText(formatValue(value), CELL_CHARACTERS_MAX)));
+  : element("code", "", storedNotation(formatValue(value), CELL_CHARACTERS_MAX)));
 
 /** @param {Item[]} items @param {Search} search @param {string} empty */
 function itemTable(items, { described, scores }, empty) {
   const keyNames = described?.KeySchema.map((part) => part.AttributeName) ?? [];
-  const names = [...new Set([...keyNames, ...items.flatMap(Object.keys)])].slice(0, COLUMNS_MAX);
+  const names = [...new Set([...keyNames, ...items.flatMap(Object.keys)])];
   /** @type {[import("./dom.js").Content, (item: Item) => import("./dom.js").Content][]} */
-  const columns = names.map((name) =>
+  const columns = names.slice(0, COLUMNS_MAX).map((name) =>
     [storedText(name), (item) => (Object.hasOwn(item, name) ? valueCell(item[name]) : "")]);
   if (scores) columns.unshift(["Score", (item) => String(Number(scores.get(item)?.toPrecision(6)))]);
   /** A match comes without its vector, but is known to have one. @param {Item} item */
@@ -64,7 +68,14 @@ function itemTable(items, { described, scores }, empty) {
   const actions = (/** @type {Item} */ item) => element("span", "", button("View", () => showItem(item)),
     described ? button("Edit", () => editItem(described, item, reload)) : "",
     described ? button("Delete", () => deleteItem(described, item, reload)) : "", similar(item));
-  return table(items, [["", actions], ...columns], empty);
+  const omitted = `These are ${COLUMNS_MAX} of ${names.length} attributes. View shows all of an item.`;
+  return [names.length > COLUMNS_MAX ? note(omitted) : "", table(items, [["", actions], ...columns], empty)];
+}
+
+function hideResults() {
+  results.hidden = true;
+  itemsReadMs = undefined;
+  pager.clear();
 }
 
 /**
@@ -76,7 +87,8 @@ async function showPage(search, pages) {
   const starts = pages ?? [undefined];
   const focused = document.activeElement;
   const readAt = `read at ${formatTime(Date.now() / 1000)}`;
-  if (!pages) results.hidden = true;
+  const startedMs = performance.now();
+  if (!pages) hideResults();
   let { items, next } = await search.read(starts.at(-1));
   for (let calls = 1; calls < READS_PER_PAGE_MAX && next && items.length < PAGE_ITEMS; ++calls) {
     if (thisRun !== newestRun) return;
@@ -85,7 +97,10 @@ async function showPage(search, pages) {
     next = more.next;
   }
   if (thisRun !== newestRun) return;
-  if (!search.isWrite) reload = () => showPage(search, starts);
+  if (!search.isWrite) {
+    reload = () => showPage(search, starts);
+    itemsReadMs = startedMs;
+  }
   find("result-count", HTMLElement).replaceChildren(search.isWrite ? "Done" : `${formatCount(items.length, "item")} `,
     element("span", "muted", next || starts.length > 1 ? `on page ${starts.length}` : ""));
   find("result-time", HTMLElement)
@@ -93,24 +108,27 @@ async function showPage(search, pages) {
   const empty = search.isWrite ? "The statement was executed."
     : next ? "No item has matched so far. The next page continues the search."
       : starts.length > 1 ? "There are no more items." : "No item was found.";
-  find("item-list", HTMLElement).replaceChildren(itemTable(items, search, empty));
-  nextPage.hidden = !next;
-  nextPage.onclick = reporting(() => showPage(search, [...starts, next]));
-  previousPage.hidden = starts.length === 1;
-  previousPage.onclick = reporting(() => showPage(search, starts.slice(0, -1)));
+  find("item-list", HTMLElement).replaceChildren(...itemTable(items, search, empty));
+  pager.show(starts, next, (wanted) => showPage(search, wanted));
   results.hidden = false;
-  if (results.contains(focused)) (focused === nextPage && next ? nextPage : results).focus({ preventScroll: true });
+  if (results.contains(focused)) (focused === pager.next && next ? pager.next : results).focus({ preventScroll: true });
 }
 
 /** @param {string} Statement */
 function execute(Statement) {
-  const isWrite = /^\s*(insert|update|delete|from)\b/i.test(Statement.replace(/--[^\n]*|\/\*.*?\*\//gs, " "));
+  const isWrite = isWriteStatement(Statement);
   const read = async (/** @type {unknown} */ NextToken) => {
     const page = await dynamodb("ExecuteStatement", { Statement, NextToken, Limit: isWrite ? undefined : PAGE_ITEMS });
     return { items: page.Items ?? [], next: page.NextToken };
   };
   return showPage({ read, isWrite });
 }
+
+/** Returns the handler of a form with which the user searches. @param {() => Promise<void>} search */
+const searching = (search) => reporting(() => {
+  needsItems = false;
+  return search();
+});
 
 /** Shows the form for scans and queries, and returns its first search. @param {Table} described */
 function openSearch(described) {
@@ -125,10 +143,8 @@ function openSearch(described) {
     return { read, described };
   };
   find("search-fields", HTMLElement).replaceChildren(...fields.content);
-  searchForm.onsubmit = reporting(() => {
-    opening = undefined;
-    return showPage(chosenSearch());
-  });
+  searchForm.onsubmit = searching(() => showPage(chosenSearch()));
+  offerCount(fields.read);
   find("create-item", HTMLButtonElement).onclick = reporting(() => createItem(described, () => reload()));
   searchForm.hidden = false;
   return chosenSearch();
@@ -141,9 +157,8 @@ async function openTable(name) {
   const described = await ifAllowed("DescribeTable", () => describeTable(name));
   if (!described) find("partiql", HTMLDetailsElement).open = true;
   const first = described && openSearch(described);
-  reload = () => (first ? showPage(first) : execute(selectAll()));
-  opening = reload;
-  await opening();
+  needsForm = false;
+  if (itemsReadMs === undefined) reload = () => (first ? showPage(first) : execute(selectAll()));
 }
 
 keepFresh("items", async () => {
@@ -151,10 +166,11 @@ keepFresh("items", async () => {
   offer(tableChoice, "Choose a table…", names, opened.name ?? "");
   tableChoice.hidden = names.length === 0;
   const visit = opened;
-  await opening?.();
-  if (visit === opened) opening = undefined;
+  if (needsForm && visit.name) await openTable(visit.name);
+  if (needsItems) await reload();
+  if (visit === opened) needsItems = false;
   return REFRESH_MS;
-});
+}, { whenAsked: () => { needsItems ||= itemsReadMs !== undefined; }, requestedMs: () => itemsReadMs });
 
 /**
  * Prepares the page, which reads the first items if it is given a table. A link on any site can choose the names, so
@@ -164,14 +180,16 @@ keepFresh("items", async () => {
 export function openItems(name, index) {
   ++newestRun;
   opened = { name, index };
-  opening = name ? () => openTable(name) : undefined;
-  searchForm.hidden = results.hidden = true;
+  needsForm = needsItems = Boolean(name);
+  searchForm.hidden = true;
+  hideResults();
+  clearCount();
   find("partiql", HTMLDetailsElement).open = !name;
   if (name) statement.value = selectAll();
 }
 
 tableChoice.onchange = () => { location.hash = `items/${tableChoice.value}`; };
-find("statement-form", HTMLFormElement).onsubmit = reporting(() => execute(statement.value));
+find("statement-form", HTMLFormElement).onsubmit = searching(() => execute(statement.value));
 statement.addEventListener("keydown", (event) => {
   if (event.key === "Enter" && (event.ctrlKey || event.metaKey) && !event.repeat) run.click();
 });

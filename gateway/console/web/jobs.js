@@ -1,14 +1,15 @@
 // The Jobs page, and the schedules on the Backups page.
 
 import { jobCall } from "./api.js";
-import { badge, fill, formatTime, note, prose, table } from "./dom.js";
+import { badge, element, fill, formatTime, link, note, prose, table } from "./dom.js";
 import { ask, button, field, input, row, select } from "./forms.js";
-import { keepFresh } from "./page.js";
+import { ifAllowed, keepFresh } from "./page.js";
 
 /**
  * JobInfo of job_info.proto. Times are microseconds since 1970.
  * @typedef {{id: string, kind: string, state: string, table: string, progress: number, error: string, alarm: string,
- *   createdUs: string, progressUs: string, schedule?: {name: string, everyS: number, keepS: number}}} Job
+ *   createdUs: string, progressUs: string, endedUs: string,
+ *   schedule?: {name: string, everyS: number, keepS: number}}} Job
  */
 
 const REFRESH_MS = 2000;
@@ -35,8 +36,20 @@ function stateBadge({ state, alarm }) {
   return badge(enumText(state), state === "STATE_RUNNING" || state === "STATE_SUCCEEDED" ? "good" : "warn");
 }
 
-/** @param {Job} job */
-const problemOf = (job) => prose(job.alarm || job.error);
+/** A running job keeps its last error after it has recovered, and without a time. @param {Job} job */
+function problemOf({ alarm, error, state, endedUs }) {
+  if (error && Number(endedUs)) return prose(`${formatTime(Number(endedUs) / 1e6)}: ${error}`);
+  return prose(alarm || (error && state === "STATE_RUNNING" ? `No alarm now. An earlier error was: ${error}` : error));
+}
+
+/** Returns the progress of the restore that fills a table, and a link to its job. @param {string} name */
+export async function restoreProgress(name) {
+  const job = (await ifAllowed("ListJobs", listJobs))
+    ?.find(({ kind, state, table }) => kind === "KIND_RESTORE" && state === "STATE_RUNNING" && table === name);
+  if (!job) return note("The table is being restored.");
+  return element("p", "", "The table is being restored by the ", link(`job ${job.id}`, "jobs"),
+    `, which is ${Math.floor(100 * job.progress)}% done. `, problemOf(job));
+}
 
 /** @param {Job} job @param {() => Promise<void>} after */
 function cancelButton({ id, kind, state, schedule }, after) {

@@ -19,12 +19,12 @@ import { openTables } from "./tables.js";
 import "./triggers.js";
 
 // The names in a fragment reach a PartiQL statement, so only the characters of table and index names pass.
-const FRAGMENT = /^#([a-z]+)(?:\/([\w.-]+))?(?:\/([\w.-]+))?\/?$/;
+const FRAGMENT = /^#([a-z]+)(?:\/([\w.-]+))?(?:\/([\w.-]+))?\/?(?:\?(.*))?$/;
 const RETRY_MS = 2000;
 
 /**
  * Each page has its section of index.html and its call of keepFresh. These also reset themselves when they open.
- * @type {Record<string, (table?: string, index?: string) => void>}
+ * @type {Record<string, (table: string | undefined, index: string | undefined, settings: URLSearchParams) => void>}
  */
 const OPENERS = {
   tables: openTables, items: openItems, stream: openStream, buckets: openBuckets, locks: openLocks, redis: openRedis,
@@ -32,14 +32,14 @@ const OPENERS = {
 };
 
 function navigate() {
-  const [, name = "", table, index] = FRAGMENT.exec(location.hash) ?? [];
+  const [, name = "", table, index, query] = FRAGMENT.exec(location.hash) ?? [];
   const page = document.getElementById(name)?.tagName === "SECTION" ? name : "overview";
   for (const tab of find("menu", HTMLElement).querySelectorAll("a")) {
     tab.setAttribute("aria-current", String(tab.hash === `#${page === "stream" ? "tables" : page}`));
   }
   document.title = [table, page[0].toUpperCase() + page.slice(1), "Ringleader"].filter(Boolean).join(" · ");
   closeDialogs();
-  OPENERS[page]?.(table, index);
+  OPENERS[page]?.(table, index, new URLSearchParams(query));
   openPage(page);
 }
 

@@ -1,12 +1,16 @@
 // The one notation in which the console shows and reads a value. It is JSON, with <<"a", "b">> for a set and
 // base64:AQI= for a binary value. Numbers stay text, which keeps all 38 digits.
 
-import { INVISIBLE } from "./text.js";
+import { INVISIBLE, storedNotation } from "./text.js";
 
 /** @typedef {import("./items.js").Value} Value */
 
 const TOKEN = /"(?:[^"\\]|\\.)*"|<<|>>|base64:[\w+/=]*|[\w.+-]+|\S/g;
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+// The server has these limits too, but its errors do not name the attribute.
+const DIGITS_MAX = 38;
+const POWER_MIN = -130;
+const POWER_MAX = 125;
 
 /** @param {string} character */
 const escaped = (character) =>
@@ -24,11 +28,37 @@ export function formatValue(value) {
   return value.N ?? String(value.BOOL ?? null);
 }
 
+/** Returns the lines of indented JSON, with its invisible characters escaped. @param {unknown} json */
+export const jsonLines = (json) => JSON.stringify(json, null, 2).replace(INVISIBLE, escaped).split("\n")
+  .flatMap((line) => [line.slice(0, line.search(/\S/)), storedNotation(line.trimStart()), "\n"]);
+
 /** @param {Value[]} members @returns {Value} */
 function setOf(members) {
   const types = [...new Set(members.flatMap(Object.keys))].join();
   if (!/^[SNB]$/.test(types)) throw new Error("a set needs strings, numbers or binary values, and only one kind");
+  const texts = new Set();
+  const twice = members.map(formatValue).find((text) => texts.size === texts.add(text).size);
+  if (twice) throw new Error(`a set has ${twice.slice(0, 30)} twice`);
   return { [`${types}S`]: members.flatMap(Object.values) };
+}
+
+/** @param {string} N a match of NUMBER @returns {Value} */
+function numberOf(N) {
+  const [mantissa, exponent = "0"] = N.replace(/^[+-]/, "").split(/e/i);
+  const digits = mantissa.replace(".", "");
+  const significant = digits.replace(/^0+|0+$/g, "").length;
+  const power = Number(exponent) + mantissa.split(".")[0].length - digits.search(/[1-9]/) - 1;
+  if (significant > DIGITS_MAX) throw new Error(`a number has at most ${DIGITS_MAX} significant digits`);
+  if (significant > 0 && (power < POWER_MIN || power > POWER_MAX)) {
+    throw new Error(`the size of a number is at least 1e${POWER_MIN} and below 1e${POWER_MAX + 1}`);
+  }
+  return { N };
+}
+
+/** @param {string} B @returns {Value} */
+export function binaryOf(B) {
+  if (B.length % 4 > 0 || !/^[A-Za-z\d+/]*={0,2}$/.test(B)) throw new Error(`${B.slice(0, 30)} is not base64`);
+  return { B };
 }
 
 /** @param {[string, Value][]} entries @returns {Value} */
@@ -77,8 +107,8 @@ export function parseValue(text) {
     if (takes("<<")) return setOf(list(">>", value));
     if (takes("null")) return { NULL: true };
     if (takes("true") || takes("false")) return { BOOL: next === "true" };
-    if (NUMBER.test(next) && takes(next)) return { N: next };
-    if (next.startsWith("base64:") && takes(next)) return { B: next.slice("base64:".length) };
+    if (NUMBER.test(next) && takes(next)) return numberOf(next);
+    if (next.startsWith("base64:") && takes(next)) return binaryOf(next.slice("base64:".length));
     return { S: string() };
   }
   const parsed = value();

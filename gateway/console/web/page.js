@@ -4,10 +4,16 @@ import { abandonReads, AbandonedRead, ApiError, checkServer, silentServer } from
 import { fill, find, formatTime, messageOf, note, sentence } from "./dom.js";
 
 /**
+ * @typedef {object} Hooks
+ * @property {() => void} [whenOld] Withdraws what must not stay on an old page.
+ * @property {() => void} [whenAsked] Makes the next read include the content that is read only on request.
+ * @property {() => number | undefined} [requestedMs] When the read of that content began, by performance.now().
+ */
+/**
  * @typedef {object} Page
  * @property {HTMLElement} section
  * @property {() => Promise<number>} read
- * @property {() => void} whenOld
+ * @property {Hooks} hooks
  * @property {number} [readMs] When the last successful read began, by performance.now().
  * @property {number} [readTime] The same in seconds since 1970.
  * @property {boolean} [isCurrent] A read has succeeded since the page was opened, or since its tab was hidden.
@@ -35,10 +41,11 @@ const formatAge = (seconds) => (seconds < 120 ? `${Math.floor(seconds)} s` : `${
 
 function showAge() {
   if (!opened) return;
-  const { section, readMs, readTime, reading, error } = opened;
+  const { section, hooks, readTime, reading, error } = opened;
+  const readMs = hooks.requestedMs?.() ?? opened.readMs;
   const isSlow = reading && performance.now() - reading.startedMs > READ_MS_MAX;
   const trouble = silentServer() ?? error ?? (isSlow ? "The cluster has not answered yet." : undefined);
-  if (trouble && !section.classList.contains("old")) opened.whenOld();
+  if (trouble && !section.classList.contains("old")) hooks.whenOld?.();
   section.classList.toggle("old", Boolean(trouble));
   section.classList.toggle("stale", Boolean(trouble) || !opened.isCurrent);
   fill("age", readMs === undefined ? "Not read yet" : `Updated ${formatAge((performance.now() - readMs) / 1000)} ago`);
@@ -79,12 +86,21 @@ async function refresh(page) {
  * That function ends the earlier reads, so a late answer never overwrites a newer one. It reports errors itself.
  * @param {string} id
  * @param {() => Promise<number>} read Fills the page, and returns the pause before the next read in milliseconds.
- * @param {() => void} whenOld Withdraws what must not stay on an old page.
+ * @param {Hooks} hooks
  */
-export function keepFresh(id, read, whenOld = () => {}) {
-  const page = { section: find(id, HTMLElement), read, whenOld };
+export function keepFresh(id, read, hooks = {}) {
+  const page = { section: find(id, HTMLElement), read, hooks };
   pages.set(id, page);
   return () => refresh(page);
+}
+
+/**
+ * Keeps the open page's settings in its address, so that a reload or a link restores them.
+ * @param {string} path @param {Record<string, string>} settings
+ */
+export function rememberSettings(path, settings) {
+  const query = String(new URLSearchParams(Object.entries(settings).filter(([, value]) => value)));
+  history.replaceState(null, "", `#${path}${query && `?${query}`}`);
 }
 
 /** Shows and reads the page with this id. @param {string} id */
@@ -146,6 +162,7 @@ export function watchServer() {
   });
   find("refresh", HTMLButtonElement).onclick = () => {
     refusals.clear();
+    opened?.hooks.whenAsked?.();
     refresh(opened);
   };
   find("freshness", HTMLElement).hidden = false;

@@ -2,8 +2,8 @@
 
 import { hasType, readRedis } from "./api.js";
 import { element, fill, find, formatCount, formatTime, note, table } from "./dom.js";
-import { button, reporting } from "./forms.js";
-import { fillIfAllowed, keepFresh } from "./page.js";
+import { button, Pager, reporting } from "./forms.js";
+import { fillIfAllowed, keepFresh, rememberSettings } from "./page.js";
 import { decodeBytes, storedText } from "./text.js";
 
 // The responses of redis_keys.cc have keys and values in base64.
@@ -17,23 +17,28 @@ const CALLS_PER_PAGE_MAX = 20; // The prefix can empty a response. One click fol
 const database = find("redis-database", HTMLSelectElement);
 const prefix = find("redis-prefix", HTMLInputElement);
 const valueCard = find("redis-value", HTMLElement);
-const nextPage = find("redis-next", HTMLButtonElement);
+/** @type {Pager<string>} */
+const pager = new Pager("redis-previous", "redis-next");
 /** The keys that the page is to list. */
-let position = { number: 0, wanted: "", start: "" };
+let position = { number: 0, wanted: "", starts: [""] };
 /** The key whose value is shown. @type {{database: number, key: string} | undefined} */
 let openedKey;
 
 const base64Of = (/** @type {string} */ text) => btoa(String.fromCharCode(...new TextEncoder().encode(text)));
 const textOf = (/** @type {string} */ base64) => storedText(decodeBytes(base64));
 
+/** Shows each field of a stream's entry beside its value. @param {string[]} words */
+const entryOf = (words) => element("div", "pairs", ...words.map(textOf));
+
 /** @param {{database: number, key: string}} wanted */
 async function showValue(wanted) {
-  /** @type {{type: string, count: number, elements: {label: string, value: string, isCut: boolean}[]}} */
+  /** @type {{type: string, count: number, elements: {label: string, words: string[], isCut: boolean}[]}} */
   const { type, count, elements } = await readRedis(wanted);
   if (wanted !== openedKey) return;
   const label = { hash: "Field", zset: "Score", stream: "ID" }[type];
   /** @type {[string, (row: (typeof elements)[number]) => Node][]} */
-  const columns = [["Value", (row) => element("div", "", textOf(row.value), row.isCut ? note("… (cut)") : "")]];
+  const columns = [[type === "stream" ? "Fields and values" : "Value", ({ words, isCut }) =>
+    element("div", "", type === "stream" ? entryOf(words) : textOf(words[0]), isCut ? note("… (cut)") : "")]];
   if (label) columns.unshift([label, (row) => textOf(row.label)]);
   const kind = type === "string" ? type : `${type} of ${formatCount(count, "element")}`;
   fill("redis-value", element("h2", "", textOf(wanted.key), " ", element("span", "muted", kind)),
@@ -56,7 +61,8 @@ async function openKey(number, key) {
 
 /** Returns the number of its calls. */
 async function showKeys() {
-  const { number, wanted, start } = position;
+  const { number, wanted, starts } = position;
+  const start = starts[starts.length - 1];
   /** @type {Key[]} */
   const keys = [];
   let next = start;
@@ -74,11 +80,10 @@ async function showKeys() {
     ["", ({ key }) => button("View", () => openKey(number, key), `${number} ${key}`), "number"],
   ], next ? "No key has matched so far. The next page continues the search."
     : start ? "There are no more keys." : "No key was found."));
-  nextPage.hidden = !next;
-  nextPage.onclick = () => {
-    position = { number, wanted, start: next };
-    refresh();
-  };
+  pager.show(starts, next, (turned) => {
+    position = { number, wanted, starts: turned };
+    return refresh();
+  });
   return calls;
 }
 
@@ -98,16 +103,26 @@ const refresh = keepFresh("redis", async () => {
   return REFRESH_MS_PER_CALL * calls;
 });
 
-export function openRedis() {
-  position = { number: Number(database.value), wanted: prefix.value, start: "" };
+function beginList() {
+  position = { number: Number(database.value), wanted: prefix.value, starts: [""] };
   openedKey = undefined;
-  valueCard.hidden = nextPage.hidden = true;
+  valueCard.hidden = true;
+  pager.clear();
   fill("redis-keys");
+}
+
+/** @param {unknown} _table @param {unknown} _index @param {URLSearchParams} settings */
+export function openRedis(_table, _index, settings) {
+  database.value = settings.get("database") ?? "";
+  database.selectedIndex = Math.max(database.selectedIndex, 0);
+  prefix.value = settings.get("prefix") ?? "";
+  beginList();
 }
 
 database.append(...Array.from({ length: DATABASES }, (_, i) => new Option(`Database ${i}`, String(i))));
 database.onchange = find("redis-form", HTMLFormElement).onsubmit = reporting(() => {
-  openRedis();
+  rememberSettings("redis", { database: database.value, prefix: prefix.value });
+  beginList();
   refresh();
 });
 find("redis-open", HTMLButtonElement).onclick =

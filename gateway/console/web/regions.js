@@ -8,7 +8,7 @@ import { ifAllowed, keepFresh } from "./page.js";
 /**
  * ReplicaInfo and RegionResponse of regions.proto.
  * @typedef {{table: string, region: string, state: string, lagMs?: string, isScanning: boolean, error: string,
- *   alarm: string}} Replica
+ *   alarm: string, condition: string}} Replica
  * @typedef {{region: string, peers: {name: string, addresses: string[]}[], replicas: Replica[]}} Regions
  */
 
@@ -16,11 +16,11 @@ const REFRESH_MS = 2000;
 const NO_REGION = "This cluster is not a region. Start its coordinators with --region to use global tables.";
 
 /** Uses the words of `ringctl replica list`. @param {Replica} replica */
-function stateBadge({ state, isScanning, error, alarm }) {
+function stateBadge({ state, isScanning, error, alarm, condition }) {
   const text = state === "STATE_JOINING" ? "creating"
-    : state !== "STATE_ACTIVE" ? "deleting" : isScanning ? "comparing" : "active";
+    : state !== "STATE_ACTIVE" ? "deleting" : condition || (isScanning ? "comparing" : "active");
   if (alarm) return badge(`${text}, alarm`, "bad");
-  return error ? badge(`${text}, failing`, "warn") : badge(text, text === "active" ? "good" : "warn");
+  return error && !condition ? badge(`${text}, failing`, "warn") : badge(text, text === "active" ? "good" : "warn");
 }
 
 keepFresh("regions", async () => {

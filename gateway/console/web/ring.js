@@ -139,14 +139,14 @@ export function showRing(cluster) {
 }
 
 mode.onchange = draw;
-drawing.addEventListener("pointermove", (event) => {
+drawing.onpointerdown = drawing.onpointermove = (/** @type {PointerEvent} */ event) => {
   const box = drawing.getBoundingClientRect();
   const x = (2 * (event.clientX - box.left)) / box.width - 1;
   const y = (2 * (event.clientY - box.top)) / box.height - 1;
   const radius = Math.hypot(x, y);
   pointer = radius > 0.6 && radius < 1 ? (Math.atan2(x, -y) / (2 * Math.PI) + 1) % 1 : undefined;
   describePointedArc();
-});
+};
 drawing.addEventListener("keydown", (event) => {
   const step = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 }[event.key];
   if (!step) return;
@@ -155,7 +155,8 @@ drawing.addEventListener("keydown", (event) => {
   pointer = arcs.at(place < 0 ? Math.min(step, 0) : (place + step) % arcs.length)?.start;
   describePointedArc();
 });
-drawing.onblur = drawing.onpointerleave = () => {
+drawing.onblur = drawing.onpointerleave = (/** @type {Event} */ event) => {
+  if (event instanceof PointerEvent && event.pointerType === "touch") return; // Each tap ends with this event.
   pointer = undefined;
   describePointedArc();
 };

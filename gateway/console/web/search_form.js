@@ -3,11 +3,14 @@
 import { element } from "./dom.js";
 import { field, input, plainButton, row, select } from "./forms.js";
 import { readValue } from "./item_editor.js";
+import { formatValue } from "./notation.js";
 import { indexesOf } from "./tables.js";
 
 /** @typedef {import("./tables.js").Table} Table @typedef {import("./items.js").Value} Value */
 /** @typedef {{name: string, operator: string, values: Value[]}} Comparison */
 
+const PATH = /^[^.[\]]+(\.[^.[\]]+|\[\d+\])+$/;
+const NEGATIONS = ["<>", "attribute_not_exists"];
 const ORDERINGS = {
   "=": "=", "<": "<", "<=": "≤", ">": ">", ">=": "≥", BETWEEN: "between", begins_with: "begins with",
 };
@@ -24,11 +27,17 @@ function comparisonFields(label, operators) {
   const showOperands = () => fields.forEach((each, i) => { each.hidden = i >= arity(); });
   operator.onchange = showOperands;
   showOperands();
+  const filled = () => operands.slice(0, arity()).filter((each) => each.value);
   /** @param {string} name @param {string} type @returns {Comparison} */
-  const read = (name, type) => ({
-    name, operator: operator.value, values: operands.slice(0, arity()).map((each) => readValue(type, each.value)),
-  });
-  return { content: [field("Comparison", operator), ...fields], read, isEmpty: () => !operands[0].value };
+  function read(name, type) {
+    const valueOf = (/** @type {HTMLInputElement} */ each) => readValue(type, each.value);
+    // A range with one empty bound is open at that end.
+    if (arity() === 2 && filled().length === 1) {
+      return { name, operator: operands[0].value ? ">=" : "<=", values: filled().map(valueOf) };
+    }
+    return { name, operator: operator.value, values: operands.slice(0, arity()).map(valueOf) };
+  }
+  return { content: [field("Comparison", operator), ...fields], read, isEmpty: () => filled().length === 0 };
 }
 
 /** @param {Table} described @param {import("./tables.js").KeySchema} schema */
@@ -37,7 +46,8 @@ function keyFields({ AttributeDefinitions }, schema) {
   const parts = schema.map((part) => {
     const name = part.AttributeName;
     const type = AttributeDefinitions.find((each) => each.AttributeName === name)?.AttributeType ?? "S";
-    const fields = comparisonFields(`${name} (${type})`, part === lastSortKey ? ORDERINGS : { "=": "=" });
+    const label = `${name === name.trim() ? name : formatValue({ S: name })} (${type})`;
+    const fields = comparisonFields(label, part === lastSortKey ? ORDERINGS : { "=": "=" });
     fields.content[0].hidden = part !== lastSortKey;
     return { ...fields, read: () => (fields.isEmpty() && part.KeyType === "RANGE" ? [] : [fields.read(name, type)]) };
   });
@@ -50,17 +60,20 @@ function expressionsOf(keys, filters) {
   const names = [];
   /** @type {[string, Value][]} */
   const values = [];
-  const expression = (/** @type {Comparison[]} */ comparisons) => comparisons.map((comparison) => {
-    const name = `#n${names.length}`;
-    names.push([name, comparison.name]);
-    const operands = comparison.values.map((value) => `:v${values.push([`:v${values.length}`, value]) - 1}`);
-    const isFunction = /^[a-z]/.test(comparison.operator);
-    return isFunction ? `${comparison.operator}(${[name, ...operands]})`
-      : `${name} ${comparison.operator} ${operands.join(" AND ")}`;
-  }).join(" AND ") || undefined;
+  const placeholder = (/** @type {string} */ name) => `#n${names.push([`#n${names.length}`, name]) - 1}`;
+  /** @param {Comparison} comparison @param {boolean} mayBePath */
+  function condition({ name, operator, values: given }, mayBePath) {
+    const operands = given.map((value) => `:v${values.push([`:v${values.length}`, value]) - 1}`);
+    const on = (/** @type {string} */ subject) => (/^[a-z]/.test(operator)
+      ? `${operator}(${[subject, ...operands]})` : `${subject} ${operator} ${operands.join(" AND ")}`);
+    if (!mayBePath || !PATH.test(name)) return on(placeholder(name));
+    // A name such as addr.city is a path into a map, or the whole name of an attribute.
+    const path = name.replace(/(?<=^|\.)[^.[]+/g, placeholder);
+    return `(${on(placeholder(name))} ${NEGATIONS.includes(operator) ? "AND" : "OR"} ${on(path)})`;
+  }
   return {
-    KeyConditionExpression: expression(keys),
-    FilterExpression: expression(filters),
+    KeyConditionExpression: keys.map((each) => condition(each, false)).join(" AND ") || undefined,
+    FilterExpression: filters.map((each) => condition(each, true)).join(" AND ") || undefined,
     ExpressionAttributeNames: names.length ? Object.fromEntries(names) : undefined,
     ExpressionAttributeValues: values.length ? Object.fromEntries(values) : undefined,
   };
@@ -69,6 +82,9 @@ function expressionsOf(keys, filters) {
 /** @param {Table} described @param {string} [indexName] */
 export function searchFields(described, indexName) {
   const indexes = indexesOf(described);
+  if (indexName && !indexes.some((each) => each.IndexName === indexName)) {
+    throw new Error(`The table ${described.TableName} has no secondary index ${indexName}.`);
+  }
   const source = select({ "": "The table" });
   source.append(...indexes.map(({ IndexName }) => new Option(IndexName, IndexName, false, IndexName === indexName)));
   const operation = select({ Scan: "Scan", Query: "Query" });
@@ -89,7 +105,7 @@ export function searchFields(described, indexName) {
   const filterList = element("div", "stack");
   const addFilter = () => {
     const name = input({ required: true });
-    const type = select({ S: "String", N: "Number", B: "Binary", BOOL: "Boolean" });
+    const type = select({ S: "String", QUOTED: "Quoted string", N: "Number", B: "Binary", BOOL: "Boolean" });
     const comparison = comparisonFields("Filter value", FILTERS);
     const read = () => comparison.read(name.value, type.value);
     const view = row(field("Filter attribute", name), field("Filter type", type), ...comparison.content,

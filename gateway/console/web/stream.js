@@ -5,7 +5,7 @@ import { element, fill, formatTime, link, note, table } from "./dom.js";
 import { button, show } from "./forms.js";
 import { formatValue, isSame } from "./notation.js";
 import { keepFresh } from "./page.js";
-import { storedText } from "./text.js";
+import { storedNotation, storedText } from "./text.js";
 
 /**
  * @typedef {import("./items.js").Item} Item
@@ -17,7 +17,8 @@ import { storedText } from "./text.js";
  * @property {string} StreamArn
  * @property {Map<string, string | undefined>} iterators by shard; undefined after the shard's end
  * @property {Map<string, object>} positions by shard: how to get an iterator in place of an expired one
- * @property {Change[]} changes newest first
+ * @property {Map<string, Change[]>} changes by shard, newest first
+ * @property {Map<string, string>} parents by shard
  * @property {boolean} isStarted The shards that existed at the start have their iterators.
  * @property {boolean} needsShards A shard has ended since the last listing.
  */
@@ -52,6 +53,7 @@ async function findShards(followed) {
   }
   await Promise.all(shards.map(async ({ ShardId, ParentShardId }) => {
     if (iterators.has(ShardId) || unended.has(ParentShardId)) return;
+    followed.parents.set(ShardId, ParentShardId ?? "");
     const request = { StreamArn, ShardId, ShardIteratorType: isStarted ? "TRIM_HORIZON" : "LATEST" };
     const now = { ShardIteratorType: "AT_TIMESTAMP", Timestamp: serverTimeMs() / 1000 };
     positions.set(ShardId, isStarted ? request : { ...request, ...now });
@@ -74,7 +76,7 @@ async function readShard({ iterators, positions }, ShardId) {
 
 /** @param {View} followed */
 async function readShards(followed) {
-  const { StreamArn, iterators, positions } = followed;
+  const { StreamArn, iterators, positions, changes } = followed;
   for (const [ShardId, iterator] of iterators) {
     if (!iterator) continue;
     const page = await readShard(followed, ShardId);
@@ -83,8 +85,33 @@ async function readShards(followed) {
     if (SequenceNumber) positions.set(ShardId, after);
     iterators.set(ShardId, page.NextShardIterator);
     if (!page.NextShardIterator) followed.needsShards = true;
-    followed.changes = [...page.Records.reverse(), ...followed.changes].slice(0, CHANGES_MAX);
+    changes.set(ShardId, [...page.Records.reverse(), ...changes.get(ShardId) ?? []].slice(0, CHANGES_MAX));
   }
+}
+
+/**
+ * Returns the newest changes of all shards, and forgets the others. A record's time has only seconds, so within one
+ * second the shards take turns, each from its newest record. A shard's changes come before those of its parent.
+ * @param {View} followed
+ */
+function newestChanges({ changes, parents }) {
+  const timeOf = (/** @type {Change} */ change) => change.dynamodb.ApproximateCreationDateTime;
+  const queues = Array.from(changes, ([shard, list]) => ({ shard, list, taken: 0 }));
+  /** @type {Change[]} */
+  const newest = [];
+  while (newest.length < CHANGES_MAX) {
+    const waiting = queues.filter(({ list, taken }) => taken < list.length);
+    const ancestors = new Set();
+    for (const { shard } of waiting) {
+      for (let each = parents.get(shard); each; each = parents.get(each)) ancestors.add(each);
+    }
+    const [queue] = waiting.filter(({ shard }) => !ancestors.has(shard))
+      .sort((a, b) => timeOf(b.list[b.taken]) - timeOf(a.list[a.taken]) || a.taken - b.taken);
+    if (!queue) break;
+    newest.push(queue.list[queue.taken++]);
+  }
+  for (const { list, taken } of queues) list.length = taken;
+  return newest;
 }
 
 /** Shows the attributes that differ in `other`, each from shortly before the difference. @param {Item} [item] */
@@ -98,7 +125,7 @@ function differences(item, other = /** @type {Item} */ ({})) {
     while (same < text.length && text[same] === compared[same]) ++same;
     const start = text.length > VALUE_CHARACTERS_MAX ? Array.from(text.slice(0, same)).length : 0;
     return element("div", "prose", storedText(name), ": ",
-      storedText(text, VALUE_CHARACTERS_MAX, Math.max(0, start - CHARACTERS_BEFORE_CHANGE)));
+      storedNotation(text, VALUE_CHARACTERS_MAX, Math.max(0, start - CHARACTERS_BEFORE_CHANGE)));
   });
   return element("div", "", ...lines,
     names.length > lines.length ? note(`and ${names.length - lines.length} more`) : "");
@@ -107,34 +134,51 @@ function differences(item, other = /** @type {Item} */ ({})) {
 /** @param {Images} images */
 const showImages = ({ OldImage, NewImage }) => show("The whole item",
   ...Object.entries({ Old: OldImage, New: NewImage }).flatMap(([title, M]) =>
-    (M ? [note(title), element("pre", "", storedText(formatValue({ M })))] : [])));
+    (M ? [note(title), element("pre", "", storedNotation(formatValue({ M })))] : [])));
 
-/** @returns {Promise<View>} */
-async function startView() {
-  const { StreamSpecification, LatestStreamArn: StreamArn = "" } = await describeTable(openedTable);
-  if (!StreamSpecification) throw new Error(`The table ${openedTable} has no stream. Turn it on on the table's page.`);
-  return { StreamArn, iterators: new Map(), positions: new Map(), changes: [], isStarted: false, needsShards: false };
+/** @param {string} StreamArn @param {boolean} isFromStart @returns {View} */
+const newView = (StreamArn, isFromStart) => ({
+  StreamArn, iterators: new Map(), positions: new Map(), changes: new Map(), parents: new Map(),
+  isStarted: isFromStart, needsShards: true,
+});
+
+/** Returns the table's present stream, if it has one. */
+async function findStream() {
+  const { StreamSpecification, LatestStreamArn } = await describeTable(openedTable);
+  return StreamSpecification && LatestStreamArn;
 }
 
+/** @param {View} followed */
+const openShards = (followed) => [...followed.iterators.values()].filter(Boolean).length;
+/** @param {View} followed */
+const hasEnded = (followed) => openShards(followed) === 0 && !followed.needsShards;
+
 keepFresh("stream", async () => {
-  view ??= await startView();
-  if (!view.isStarted || view.needsShards) await findShards(view);
-  await readShards(view).catch((error) => {
-    if (hasType(error, "TrimmedDataAccessException")) view = undefined; // The next read starts again from now.
+  if (!view || hasEnded(view)) {
+    const StreamArn = await findStream();
+    // A stream that was turned on again is another one, and all its changes are new.
+    if (StreamArn && StreamArn !== view?.StreamArn) view = newView(StreamArn, Boolean(view));
+  }
+  if (!view) throw new Error(`The table ${openedTable} has no stream. Turn it on on the table's page.`);
+  try {
+    if (view.needsShards) await findShards(view);
+    await readShards(view);
+  } catch (error) {
+    // The next read starts again from now.
+    if (hasType(error, "TrimmedDataAccessException") || hasType(error, "ResourceNotFoundException")) view = undefined;
     throw error;
-  });
-  const open = [...view.iterators.values()].filter(Boolean).length;
-  const hasEnded = open === 0 && !view.needsShards;
-  fill("change-list", table(view.changes, [
-    ["Time", (change) => formatTime(change.dynamodb.ApproximateCreationDateTime)],
-    ["Change", (change) => change.eventName.toLowerCase()],
-    ["Key", (change) => differences(change.dynamodb.Keys)],
-    ["Old values", ({ dynamodb: { Keys, OldImage, NewImage } }) => differences(OldImage, NewImage ?? Keys)],
-    ["New values", ({ dynamodb: { Keys, OldImage, NewImage } }) => differences(NewImage, OldImage ?? Keys)],
-    ["", ({ eventID, dynamodb }) =>
-      (dynamodb.OldImage || dynamodb.NewImage ? button("View", () => showImages(dynamodb), eventID) : ""), "number"],
-  ], "Waiting for changes."), hasEnded ? note("The stream has no open shard. It may have been turned off.") : "");
-  return Math.max(REFRESH_MS, REFRESH_MS_PER_SHARD * open);
+  }
+  fill("change-list", hasEnded(view) ? note("The stream has been turned off. This page waits for the next one.") : "",
+    table(newestChanges(view), [
+      ["Time", (change) => formatTime(change.dynamodb.ApproximateCreationDateTime)],
+      ["Change", (change) => change.eventName.toLowerCase()],
+      ["Key", (change) => differences(change.dynamodb.Keys)],
+      ["Old values", ({ dynamodb: { Keys, OldImage, NewImage } }) => differences(OldImage, NewImage ?? Keys)],
+      ["New values", ({ dynamodb: { Keys, OldImage, NewImage } }) => differences(NewImage, OldImage ?? Keys)],
+      ["", ({ eventID, dynamodb }) =>
+        (dynamodb.OldImage || dynamodb.NewImage ? button("View", () => showImages(dynamodb), eventID) : ""), "number"],
+    ], "Waiting for changes."));
+  return Math.max(REFRESH_MS, REFRESH_MS_PER_SHARD * openShards(view));
 });
 
 export function openStream(name = "") {

@@ -2,7 +2,7 @@
 
 import { dynamodb } from "./api.js";
 import { element, note } from "./dom.js";
-import { ask, askToDelete, field, input, plainButton, row, select } from "./forms.js";
+import { ask, askToDelete, field, input, plainButton, row, select, typedName } from "./forms.js";
 
 /** @typedef {import("./tables.js").Table} Table @typedef {() => Promise<void>} Refresh */
 
@@ -23,7 +23,7 @@ function keyFields(label, KeyType) {
   const type = select(KEY_TYPES);
   /** Returns this part of a key schema, and adds its type to `types`. @param {KeyTypes} types */
   function read(types) {
-    if (!name.value) return [];
+    if (!typedName(name)) return [];
     if ((types.get(name.value) ?? type.value) !== type.value) {
       throw new Error(`The attribute ${name.value} has two types. Give it the same type in every key.`);
     }
@@ -112,7 +112,7 @@ export const deleteIndex = (TableName, IndexName, after, member = "GlobalSeconda
 export function changeExpiry(TableName, current, after) {
   const name = input({ required: true });
   const action = () => dynamodb("UpdateTimeToLive",
-    { TableName, TimeToLiveSpecification: { Enabled: !current, AttributeName: current ?? name.value } });
+    { TableName, TimeToLiveSpecification: { Enabled: !current, AttributeName: current ?? typedName(name) } });
   if (current) {
     ask({ title: `Turn off expiry of ${TableName}`, submit: "Turn off", action, after }, note("Items will stay."));
     return;

@@ -5,6 +5,7 @@ import { isBucket } from "./buckets.js";
 import { pauseAfter } from "./cluster.js";
 import { element, fill, find, formatBytes, formatNumber, formatTime, link, note, statusBadge, table } from "./dom.js";
 import { button, reporting } from "./forms.js";
+import { restoreProgress } from "./jobs.js";
 import { fillIfAllowed, ifAllowed, keepFresh } from "./page.js";
 import { addReplica, removeReplica } from "./regions.js";
 import * as forms from "./table_forms.js";
@@ -34,6 +35,7 @@ import { storedText } from "./text.js";
  * @property {{ReadCapacityUnits: number, WriteCapacityUnits: number}} ProvisionedThroughput
  * @property {{RegionName: string, ReplicaStatus: string}[]} [Replicas] Those in other regions.
  * @property {boolean} [DeletionProtectionEnabled]
+ * @property {{RestoreInProgress: boolean}} [RestoreSummary]
  * @property {number} [countedMs] This page adds the time of the counts, if it knows one.
  */
 
@@ -62,18 +64,50 @@ function keyText(described, schema, role) {
   const typeOf = (/** @type {string} */ name) =>
     described.AttributeDefinitions.find((each) => each.AttributeName === name)?.AttributeType;
   const parts = schema.filter((part) => part.KeyType === role);
-  const texts = parts.map(({ AttributeName }) => `${AttributeName} (${typeOf(AttributeName)})`);
-  return storedText(texts.join(", ") || "–");
+  return parts.length === 0 ? "–" : element("span", "", ...parts.flatMap(({ AttributeName }, i) =>
+    [i > 0 ? ", " : "", storedText(AttributeName), ` (${typeOf(AttributeName)})`]));
 }
 
 /**
- * DescribeTable also returns 0 for a table or an index that has not been counted, and nothing without a leader.
- * @param {Table} described @param {number | undefined} figure @param {{IndexStatus?: string}} [index]
+ * DescribeTable also returns 0 for a table that has not been counted, and nothing without a leader.
+ * @param {Table} described @param {number | undefined} figure
  */
-function counted({ countedMs = 0, CreationDateTime, TableStatus }, figure, format = formatNumber, index = {}) {
-  const isCounted = countedMs / 1000 > CreationDateTime && (index.IndexStatus ?? TableStatus) === "ACTIVE";
+function counted({ countedMs = 0, CreationDateTime, TableStatus }, figure, format = formatNumber) {
+  const isCounted = countedMs / 1000 > CreationDateTime && TableStatus === "ACTIVE";
   return figure !== undefined && (figure > 0 || isCounted) ? format(figure) : "–";
 }
+
+/**
+ * Returns the columns with the sizes of a table's indexes. An index that is younger than the table's count has 0 too,
+ * so that figure is shown only for an index that is known to be empty.
+ * @param {Table} described @returns {Promise<[string, (index: Index | VectorIndex) => string, "number"][]>}
+ */
+async function sizeColumns(described) {
+  const { TableName, TableStatus, ItemCount } = described;
+  const isActive = (/** @type {Index | VectorIndex} */ index) => (index.IndexStatus ?? TableStatus) === "ACTIVE";
+  const empty = new Set(ItemCount === 0 ? allIndexesOf(described).filter(isActive) : []);
+  for (const index of ItemCount > 0 ? indexesOf(described) : []) {
+    if (index.ItemCount > 0 || !isActive(index)) continue;
+    const request = { TableName, IndexName: index.IndexName, Select: "COUNT", Limit: 1 };
+    if ((await optional("Scan", request))?.Count === 0) empty.add(index);
+  }
+  /** @param {Index | VectorIndex} index @param {number} figure */
+  const shown = (index, figure, format = formatNumber) =>
+    (figure > 0 || empty.has(index) ? counted(described, figure, format) : "–");
+  return [
+    ["Items", (index) => shown(index, index.ItemCount), "number"],
+    ["Size", (index) => shown(index, index.IndexSizeBytes, formatBytes), "number"],
+  ];
+}
+
+/**
+ * Makes a call that may fail: a table that is being created or deleted has no settings, and a cluster may have no
+ * backups.
+ * @param {string} operation @param {object} request
+ */
+const optional = (operation, request) => ifAllowed(operation, () => dynamodb(operation, request)).catch((error) => {
+  if (!(error instanceof ApiError)) throw error;
+});
 
 /**
  * The time is taken before the call, so that it is never newer than the counts.
@@ -137,23 +171,24 @@ const isChanging = (described) => described.TableStatus !== "ACTIVE" ||
   allIndexesOf(described).some((index) => (index.IndexStatus ?? "ACTIVE") !== "ACTIVE") ||
   (described.Replicas ?? []).some((replica) => replica.ReplicaStatus !== "ACTIVE");
 
-/** @param {Table} described */
-const indexTable = (described) => table(indexesOf(described), [
+/** @typedef {Awaited<ReturnType<typeof sizeColumns>>} SizeColumns */
+
+/** @param {Table} described @param {SizeColumns} sizes */
+const indexTable = (described, sizes) => table(indexesOf(described), [
   ["Index", (index) => link(index.IndexName, `items/${described.TableName}/${index.IndexName}`)],
   ["State", (index) => statusBadge(index.Backfilling ? "BACKFILLING" : index.IndexStatus ?? described.TableStatus)],
   ["Kind", (index) => (index.IndexStatus ? "global" : "local")],
   ["Partition key", (index) => keyText(described, index.KeySchema, "HASH")],
   ["Sort key", (index) => keyText(described, index.KeySchema, "RANGE")],
   ["Projection", ({ Projection }) => storedText(Projection.NonKeyAttributes?.join(", ") ?? Projection.ProjectionType)],
-  ["Items", (index) => counted(described, index.ItemCount, formatNumber, index), "number"],
-  ["Size", (index) => counted(described, index.IndexSizeBytes, formatBytes, index), "number"],
+  ...sizes,
   ["", ({ IndexName, IndexStatus }) => (IndexStatus
     ? button("Delete index", () => forms.deleteIndex(described.TableName, IndexName, refresh), IndexName)
     : ""), "number"],
 ], described.VectorIndexes ? "The table has no secondary indexes." : "The table has no indexes.");
 
-/** @param {Table} described */
-const vectorIndexTable = (described) => (described.VectorIndexes ? table(described.VectorIndexes, [
+/** @param {Table} described @param {SizeColumns} sizes */
+const vectorIndexTable = (described, sizes) => (described.VectorIndexes ? table(described.VectorIndexes, [
   ["Vector index", (index) => index.IndexName],
   ["State", (index) => statusBadge(index.Backfilling ? "BACKFILLING" : index.IndexStatus ?? "")],
   ["Attribute", (index) => storedText(index.VectorAttribute.AttributeName)],
@@ -161,8 +196,7 @@ const vectorIndexTable = (described) => (described.VectorIndexes ? table(describ
   ["Distance", (index) => index.DistanceFunction],
   ["Search schema", (index) => (index.SearchSchema ?? [])
     .map((part) => part.AttributeName + (part.SearchSchemaElementType === "HASH" ? " (HASH)" : "")).join(", ")],
-  ["Items", (index) => counted(described, index.ItemCount, formatNumber, index), "number"],
-  ["Size", (index) => counted(described, index.IndexSizeBytes, formatBytes, index), "number"],
+  ...sizes,
   ["", ({ IndexName }) => button("Delete index",
     () => forms.deleteIndex(described.TableName, IndexName, refresh, "VectorIndexUpdates"), IndexName), "number"],
 ], "") : "");
@@ -186,13 +220,11 @@ const fact = (name, value, change) => element("div", "", element("dt", "muted", 
 /** @param {Table} described */
 async function showDetails(described) {
   const { TableName } = described;
-  const optional = (/** @type {string} */ operation) => ifAllowed(operation, () => dynamodb(operation, { TableName }))
-    .catch((error) => {
-      // A table that is being created or deleted has no settings, and a cluster may have no backups.
-      if (!(error instanceof ApiError)) throw error;
-    });
-  const [expiry, backups, hasKeys] = await Promise.all(
-    [optional("DescribeTimeToLive"), optional("DescribeContinuousBackups"), isBucket(described)]);
+  const [expiry, backups, hasKeys, sizes, progress] = await Promise.all([
+    optional("DescribeTimeToLive", { TableName }), optional("DescribeContinuousBackups", { TableName }),
+    isBucket(described), sizeColumns(described),
+    described.RestoreSummary?.RestoreInProgress ? restoreProgress(TableName) : "",
+  ]);
   const attribute = expiry?.TimeToLiveDescription.AttributeName;
   const recovery = backups?.ContinuousBackupsDescription.PointInTimeRecoveryDescription.PointInTimeRecoveryStatus;
   fill("table-details",
@@ -204,6 +236,7 @@ async function showDetails(described) {
       button("Add index", () => forms.addIndex(described, refresh)),
       button("Add replica", () => addReplica(described, refresh)),
       button("Delete table", () => forms.deleteTable(TableName))),
+    progress,
     element("dl", "facts",
       fact("Created", formatTime(described.CreationDateTime)),
       fact("Expiry attribute", expiry && (attribute ?? "none"),
@@ -214,7 +247,7 @@ async function showDetails(described) {
         () => forms.changeRecovery(TableName, recovery === "ENABLED", refresh)),
       fact("Deletion protection", described.DeletionProtectionEnabled ? "enabled" : "disabled",
         () => forms.changeProtection(described, refresh))),
-    indexTable(described), vectorIndexTable(described), replicaTable(described));
+    indexTable(described, sizes), vectorIndexTable(described, sizes), replicaTable(described));
   if (details.hidden) {
     details.hidden = false;
     details.focus({ preventScroll: true }); // The keyboard would otherwise continue in the list below.

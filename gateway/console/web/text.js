@@ -9,6 +9,9 @@ const MARKED = new RegExp(`(${INVISIBLE.source}|\\n|\\t| {2,}|^ | $)`, "mu");
 const UTF8_OR_BYTE = new RegExp(
   "([\\xc2-\\xdf]|\\xe0[\\xa0-\\xbf]|\\xed[\\x80-\\x9f]|[\\xe1-\\xec\\xee\\xef][\\x80-\\xbf]|" +
   "(?:\\xf0[\\x90-\\xbf]|\\xf4[\\x80-\\x8f]|[\\xf1-\\xf3][\\x80-\\xbf])[\\x80-\\xbf])[\\x80-\\xbf]|[\\x80-\\xff]", "g");
+// In a notation, from the first letter of a right-to-left script to the end of its string.
+const RIGHT_TO_LEFT =
+  /([\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}](?:[^"\\]|\\.)*)/u;
 const BYTE_SURROGATES = 0xdc00;
 
 /** Decodes UTF-8. Each other byte becomes a lone surrogate, which no text has. @param {string} base64 */
@@ -26,18 +29,36 @@ function mark(part) {
   return element("span", "escape", part === "\r" ? "\\r" : escape);
 }
 
+/** @param {string} text */
+const marked = (text) => text.split(MARKED).map((part, i) => (i % 2 ? mark(part) : part));
+
+/**
+ * @param {string} text @param {number} length @param {number} start
+ * @param {(kept: string) => import("./dom.js").Content[]} render
+ */
+function excerpt(text, length, start, render) {
+  const characters = Array.from(text.slice(0, 2 * (start + length) + 1));
+  const cut = () => element("span", "escape", "…");
+  const view = element("bdi", "text", start > 0 ? cut() : "");
+  for (const part of render(characters.slice(start, start + length).join(""))) view.append(part);
+  if (characters.length > start + length) view.append(cut());
+  view.normalize();
+  return view;
+}
+
 /**
  * Returns the text with its spaces and lines, and with a marked escape for each invisible character and each byte
  * that is not UTF-8. A cut keeps `length` characters from `start`, and is marked too.
  * @param {string} text
  */
-export function storedText(text, length = Infinity, start = 0) {
-  const characters = Array.from(text.slice(0, 2 * (start + length) + 1));
-  const cut = () => element("span", "escape", "…");
-  const view = element("bdi", "text", start > 0 ? cut() : "");
-  characters.slice(start, start + length).join("").split(MARKED)
-    .forEach((part, i) => view.append(i % 2 ? mark(part) : part));
-  if (characters.length > start + length) view.append(cut());
-  view.normalize();
-  return view;
-}
+export const storedText = (text, length = Infinity, start = 0) => excerpt(text, length, start, marked);
+
+/**
+ * Does the same for a text in a notation with quoted strings. It runs from left to right, and a string in another
+ * direction does not reorder its neighbours.
+ * @param {string} text
+ */
+export const storedNotation = (text, length = Infinity, start = 0) => Object.assign(
+  excerpt(text, length, start, (kept) => kept.split(RIGHT_TO_LEFT)
+    .flatMap((part, i) => (i % 2 ? element("bdi", "", ...marked(part)) : marked(part)))),
+  { dir: "ltr" });

@@ -6,6 +6,7 @@
 #include "dynamodb/request/arn.h"
 #include "dynamodb/tables/key_schema.h"
 #include "dynamodb/tables/table_settings.h"
+#include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/replicas.h"
@@ -85,8 +86,11 @@ absl::StatusOr<std::string> BackupDescriptionBody(const Call& call, const meta::
 absl::Status CallOnOneBackup(const CallPtr& call, absl::string_view method) {
   ASSIGN_OR_RETURN(const model::BackupArn arn,
                    model::BackupArn::Parse(call->request["BackupArn"].text));
-  if (absl::string_view(method) == "DeleteBackup" && arn.table == model::kWholeClusterName)
-    return ValidationError("Delete a backup of the whole cluster with `ringctl backup delete`");
+  const CallAccess* const checks = call->backend.access();
+  if (checks != nullptr && method == "DeleteBackup" && arn.table == model::kWholeClusterName) {
+    RETURN_IF_ERROR(AccessError(checks->authorizer().Authorize(
+        checks->caller(), "ringleader:BackUpCluster", {"dynamodb", arn.Resource()})));
+  }
   meta::BackupRequest request;
   request.set_table(arn.table);
   request.set_backup(arn.id);

@@ -2,7 +2,7 @@
 
 from secured import SecuredTest, allow, deny, protoc, table_arn
 
-OK = 0
+OK, INVALID_ARGUMENT = 0, 3
 
 
 class ExportRightsTest(SecuredTest):
@@ -32,6 +32,8 @@ class ExportRightsTest(SecuredTest):
     def test_a_snapshot_is_read_only_under_the_name_of_its_table(self) -> None:
         self.create_table("secret", "id")
         self.assertIn("cursor", self.call_snapshot("BeginSnapshot", 'table: "secret" request_id: 7')[1])
-        self.assertNotIn("has ended", self.call_snapshot("ReadSnapshot", 'table: "secret" request_id: 7')[1])
+        status, page = self.call_snapshot("ReadSnapshot", 'table: "secret" request_id: 7')
+        self.assertEqual(status, OK)
+        self.assertNotIn("error:", page)
         self.assertIn("has ended", self.call_snapshot("ReadSnapshot", 'table: "public" request_id: 7')[1])
-        self.assertNotEqual(self.call_snapshot("BeginSnapshot", 'table: "ringleader:redis"')[0], OK)
+        self.assertEqual(self.call_snapshot("BeginSnapshot", 'table: "ringleader:redis"')[0], INVALID_ARGUMENT)

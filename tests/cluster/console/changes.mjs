@@ -5,7 +5,7 @@ import { execFileSync, spawn } from "node:child_process";
 import fs from "node:fs";
 import {
   auditEvents, backups, control, createTable, dialogOf, dynamodb, enter, isActive, MARKUP, OPEN, openAs, pageTest,
-  picture, press, redisPort, request, secured, shows, signIn, spareNode, submit, until,
+  picture, press, put, redisPort, request, secured, shows, signIn, spareNode, submit, until,
 } from "./harness.mjs";
 
 const DIGITS = "12345678901234567890123456789012345678";
@@ -13,7 +13,6 @@ const CHANGED = "The item has changed since it was read";
 
 const describe = async (TableName) => (await dynamodb("DescribeTable", { TableName })).Table;
 const stored = async (TableName, id) => (await dynamodb("GetItem", { TableName, Key: { id: { S: id } } })).Item;
-const put = (TableName, Item) => dynamodb("PutItem", { TableName, Item });
 const change = (page, setting) => press(page.locator(".facts > div", { hasText: setting }), "Change");
 const rowOf = (page, list, hasText) => page.locator(`${list} tbody tr`, { hasText });
 
@@ -158,7 +157,7 @@ function testItems() {
     await press(dialog, "Add an attribute");
     await submit(page, { Attribute: "b" }, "Two attributes are named b");
     await submit(page, { Attribute: "big", Type: "L", Value: `[${DIGITS} 1]` }, "a comma or ] is missing");
-    await submit(page, { Type: "N", Value: "1e999" }, "Invalid request");
+    await submit(page, { Type: "N", Value: "1e999" }, /value of big is not valid.*below 1e126/);
     await picture(page, "editor");
     await submit(page, { Value: DIGITS });
     const { gone, ...kept } = Item;
@@ -303,7 +302,7 @@ function testRedis() {
     await page.goto(`${OPEN}/console/#redis`);
     for (const [key, shown] of [[/^pagestring\w+ \d/, MARKUP], ["bytes\\xffstringnever", "\\x00\\xfe"],
       ["hashhash", "FieldValuenameada"], ["setset", "set of 1 element"], ["rankszset", "ScoreValue1.5grace"],
-      ["logstream", "IDValue1-2level info"], ["listlist", /list of 250 elements.*199These are the first 200/]]) {
+      ["logstream", "IDFields and values1-2levelinfo"], ["listlist", /list of 250 elements.*199These are the first 200/]]) {
       await press(rowOf(page, "#redis-keys", key), "View");
       await shows(page, "#redis-value:visible", shown);
       if (key === "hashhash") await picture(page, "redis");

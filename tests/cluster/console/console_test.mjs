@@ -7,11 +7,13 @@ import { test } from "node:test";
 import { testActivity, testSearchAndPlainJson } from "./activity.mjs";
 import { testChanges } from "./changes.mjs";
 import { testEditor } from "./editor.mjs";
+import { testFaithfulness } from "./faithfulness.mjs";
 import { testFreshness } from "./freshness.mjs";
 import {
   auditEvents, browser, createTable, dynamodb, gateway, isActive, MARKUP, OPEN, otherSitePort, pageTest, picture, pids,
   port, request, runStatement, secured, shows, signIn, submit, target, until,
 } from "./harness.mjs";
+import { testGuidance } from "./guidance.mjs";
 import { testKeyValue } from "./key_value.mjs";
 import { testRegions } from "./regions.mjs";
 import { testTriggers } from "./triggers.mjs";
@@ -283,6 +285,8 @@ testActivity();
 testSearchAndPlainJson();
 testEditor();
 testFreshness();
+testFaithfulness();
+testGuidance();
 
 // This test ends the open cluster, so it comes last.
 pageTest("the overview reports a lost node, a lost majority and a lost coordinator", async (page) => {

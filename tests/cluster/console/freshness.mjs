@@ -1,18 +1,14 @@
 // Tests that each page says what is so: its age, the figures that it does not know, and the exact text of a value.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import {
-  auditEvents, control, createTable, dynamodb, OPEN, openAs, pageTest, picture, press, redisPort,
-  request, shows, until,
+  auditEvents, control, createTable, OPEN, openAs, pageTest, picture, press, put, redis, request, shows, until,
 } from "./harness.mjs";
 
 const PAGES = ["overview", "partitions", "activity", "clients", "tables", "items/music", "buckets", "locks", "redis",
   "backups", "jobs", "triggers", "regions"];
 
 const isFresh = (page) => page.locator("section:visible:not(.stale)").waitFor();
-const redis = (...lines) => execFileSync("redis-cli", ["-p", `${redisPort}`], { input: lines.join("\n") }).toString();
-const put = (TableName, Item) => dynamodb("PutItem", { TableName, Item });
 
 function testAge() {
   pageTest("age: every page is marked within 5 s of a hung server, and recovers", async (page) => {
@@ -33,7 +29,11 @@ function testAge() {
       await page.clock.runFor(3400);
       await picture(page, `old-${name}`);
       assert.equal(await page.locator(`#${name}.old`).count(), 1, name);
-      assert.equal(await page.locator("#tiles .good:visible").count(), 0);
+      const colored = await page.locator(`#${name} :is(.good, table)`).evaluateAll((all) => all.filter((each) => {
+        while (each && getComputedStyle(each).filter === "none") each = each.parentElement;
+        return !each;
+      }).map((each) => each.textContent));
+      assert.deepEqual(colored, [], `${name} shows these as current`);
       assert.match(await page.textContent("#error"), /This page is old.*does not answer/);
       await page.unrouteAll();
       await Promise.allSettled([...held.values()].map((route) => route.continue()));

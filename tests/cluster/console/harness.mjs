@@ -61,6 +61,32 @@ export async function dynamodb(operation, input) {
   return JSON.parse(text);
 }
 
+export const put = (TableName, Item) => dynamodb("PutItem", { TableName, Item });
+
+export const redis = (...lines) =>
+  execFileSync("redis-cli", ["-p", `${redisPort}`], { input: lines.join("\n") }).toString();
+
+export async function putAll(TableName, items) {
+  for (let i = 0; i < items.length; i += 25) {
+    let RequestItems = { [TableName]: items.slice(i, i + 25).map((Item) => ({ PutRequest: { Item } })) };
+    while (RequestItems?.[TableName]) {
+      RequestItems = (await dynamodb("BatchWriteItem", { RequestItems })).UnprocessedItems;
+    }
+  }
+}
+
+/** Lets `change` alter the page's answers to a call: an operation of DynamoDB, or the end of a path. */
+export function alter(page, call, change) {
+  return page.route("**", async (route) => {
+    const sent = route.request();
+    if (!(sent.headers()["x-amz-target"] ?? sent.url()).endsWith(call)) return route.fallback();
+    const { text } = await request("POST", new URL(sent.url()).pathname, sent.headers(), sent.postData() ?? "");
+    const json = JSON.parse(text);
+    change(json);
+    return route.fulfill({ json });
+  });
+}
+
 export async function until(condition, waitMaxMs = WAIT_MAX_MS) {
   for (const deadline = Date.now() + waitMaxMs; !(await condition()); await sleep(100)) {
     assert.ok(Date.now() < deadline, `not in time: ${condition}`);
@@ -101,11 +127,13 @@ export async function openAs(page, name, fragment = "") {
   await page.locator("#sign-out").waitFor();
 }
 
-export function auditEvents(...filters) {
-  const [program, ...words] = secured.ringctl;
-  const env = { ...process.env, ...secured.environment };
-  return JSON.parse(execFileSync(program, [...words, "--output", "json", "audit", ...filters], { env })).Records;
+/** Runs ringctl on the secured cluster, as root. */
+export function securedControl(...words) {
+  const [program, ...options] = secured.ringctl;
+  return execFileSync(program, [...options, ...words], { env: { ...process.env, ...secured.environment } }).toString();
 }
+
+export const auditEvents = (...filters) => JSON.parse(securedControl("--output", "json", "audit", ...filters)).Records;
 
 export const press = (scope, name) => scope.getByRole("button", { name, exact: true }).first().click();
 export const dialogOf = (page) => page.locator("dialog.question");

@@ -46,7 +46,7 @@ export function testRegions() {
     process.kill(peer.pid, "SIGSTOP");
     try {
       await put("second");
-      await shows(page, "#replica-list tr", /active, (failing|alarm)[1-9]\d*\.\d s./);
+      await shows(page, "#replica-list tr", /(unreachable|silent)(, alarm)?[1-9]\d*\.\d s./);
       await page.locator("#replica-list .bad", { hasText: "alarm" }).waitFor({ timeout: 180_000 });
       await picture(page, "regions");
       await page.setViewportSize({ width: 380, height: 700 });

@@ -1,0 +1,182 @@
+// Tests that the pages show and find what is stored, and nothing else.
+
+import assert from "node:assert/strict";
+import {
+  alter, control, createTable, dialogOf, dynamodb, enter, OPEN, pageTest, picture, press, put, putAll, redis,
+  runStatement, shows, submit, until,
+} from "./harness.mjs";
+
+/** Returns the horizontal position of each of these characters' last occurrence in an element. */
+const positions = (locator, characters) => locator.evaluate((root, wanted) => {
+  const found = {};
+  for (const walker = document.createTreeWalker(root, NodeFilter.SHOW_TEXT); walker.nextNode();) {
+    for (const character of wanted) {
+      const at = walker.currentNode.data.indexOf(character);
+      if (at < 0) continue;
+      const range = new Range();
+      range.setStart(walker.currentNode, at);
+      range.setEnd(walker.currentNode, at + 1);
+      found[character] = range.getBoundingClientRect().left;
+    }
+  }
+  return wanted.map((character) => found[character]);
+}, [...characters]);
+
+function testValues() {
+  pageTest("faithful: the words of a stream's entry stay apart, and a distant expiry has a time", async (page) => {
+    redis("SELECT 4", 'XADD log 1-1 msg "hello world" user ada', 'XADD log 1-2 msg hello "world user" ada',
+      "PEXPIREAT log 9000000000000000");
+    await page.goto(`${OPEN}/console/#redis?database=4`);
+    await shows(page, "#redis-keys tr", "logstream9000000000000 s since 1970");
+    await press(page, "View");
+    await shows(page, "#redis-value:visible", "1-2");
+    assert.deepEqual(await page.locator(".pairs > *").allTextContents(),
+      ["msg", "hello world", "user", "ada", "msg", "hello", "world user", "ada"]);
+    await picture(page, "redis-stream");
+  });
+
+  pageTest("faithful: a value keeps its order and its invisible characters", async (page) => {
+    await createTable("scripts", "kind");
+    const Item = {
+      id: { S: "a\u202eb\u200bc" }, list: { L: [{ S: "first" }, { S: "אחד" }, { N: "1" }, { N: "2" }, { N: "3" }] },
+    };
+    await put("scripts", Item);
+    await page.goto(`${OPEN}/console/#items/scripts`);
+    const places = await positions(page.locator("#item-list td[data-title=list]"), "fדא123");
+    assert.deepEqual(places, places.toSorted((a, b) => a - b));
+    await press(page, "View");
+    await shows(page, "dialog pre", '"a\\u202eb\\u200bc"');
+    assert.deepEqual(JSON.parse(await page.textContent("dialog pre")), Item);
+    await picture(page, "view");
+    await press(page, "Close");
+    await press(page, "Edit");
+    await dialogOf(page).waitFor();
+    await picture(page, "editor-scripts");
+  });
+
+  pageTest("faithful: the Activity page shows a key without the server's escapes", async (page) => {
+    await alter(page, "/Inspect", ({ activity }) => {
+      activity.keys = ['hot \\"key\\"', "é\\\\n\\n", "\\xc3\\xa9\\xff"]
+        .map((key) => ({ subject: { table: "t", key }, reads: 1, writes: 0, throttled: 0 }));
+    });
+    await page.goto(`${OPEN}/console/#activity`);
+    await shows(page, "#top-keys", "hot");
+    assert.deepEqual(await page.locator("#top-keys .text").allTextContents(), ['hot "key"', "é\\n\n", "é\\xff"]);
+  });
+
+  pageTest("faithful: neither a line end nor a space slips into a key", async (page) => {
+    await page.goto(`${OPEN}/console/#tables`);
+    await press(page, "Create table");
+    await submit(page, { "Table name": "tidy", "Partition key": "id " }, '"id " begins or ends with a space');
+    await submit(page, { "Partition key": "id" });
+    await shows(page, "#table-details h2", "tidy active");
+    await page.click("#table-details >> text=Browse items");
+    await press(page, "Create item");
+    await dialogOf(page).getByLabel("Value").pressSequentially("one\n");
+    await shows(page, "#action-success", "The item was created.");
+    const { Items } = await dynamodb("Scan", { TableName: "tidy", ConsistentRead: true });
+    assert.deepEqual(Items, [{ id: { S: "one" } }]);
+  });
+}
+
+function testSearches() {
+  pageTest("faithful: open ranges, paths and counts find their items, and a missing index none", async (page) => {
+    control("table", "create", "visits", "--key", "name:S", "--sort", "n:N");
+    await putAll("visits", Array.from({ length: 70 }, (_, n) => ({
+      name: { S: "ada" }, n: { N: `${n}` },
+      ...n === 0 ? { "addr.city": { S: "Rome" } } : { addr: { M: { city: { S: n < 12 ? "Rome" : "Oslo" } } } },
+      tags: { L: [{ S: n < 3 ? "new" : "old" }] },
+    })));
+    await page.goto(`${OPEN}/console/#items/visits`);
+    await shows(page, "#result-count", "50 items");
+    const form = page.locator("#search-form");
+    const finds = async (values, count) => {
+      await enter(form, values);
+      await press(form, "Search");
+      await shows(page, "#results:visible #result-count", new RegExp(`^${count} items\\s*$`));
+    };
+    await finds({ "Operation": "Query", "name (S)": "ada", "Comparison": "BETWEEN", "and": "4" }, 5);
+    await finds({ "n (N)": "64", "and": "" }, 6);
+    await enter(form, { Operation: "Scan" });
+    await press(form, "Add a filter");
+    await finds({ "Filter attribute": "tags[0]", "Filter value": "new" }, 3);
+    await finds({ "Filter attribute": "addr.city", "Filter value": "Rome" }, 12);
+    await enter(form, { Comparison: "<>" });
+    // Small pages make the count follow several of them.
+    await page.route(`${OPEN}/`, (route) =>
+      route.continue({ postData: JSON.stringify({ Limit: 30, ...route.request().postDataJSON() }) }));
+    await press(form, "Count");
+    await shows(page, "#match-count", /^Counted at .*: 58 of 70 examined items matched/);
+    await picture(page, "count");
+    await enter(form, { "Filter value": "Oslo" });
+    assert.equal(await page.textContent("#match-count"), "");
+
+    await page.goto(`${OPEN}/console/#items/visits/missing`);
+    await shows(page, "#error", "has no secondary index missing");
+    assert.ok(await page.isHidden("#results"));
+  });
+
+  pageTest("faithful: a lost SELECT has changed nothing, and a retry leaves a statement's result", async (page) => {
+    let lost = /Scan|ExecuteStatement/;
+    await page.route(`${OPEN}/`, (route) =>
+      (lost.test(route.request().headers()["x-amz-target"]) ? route.abort() : route.continue()));
+    await page.goto(`${OPEN}/console/#items/music`);
+    await shows(page, "#error", "does not answer");
+    await page.click("#partiql summary");
+    await runStatement(page, "DELETE FROM music WHERE id = 'none'");
+    await shows(page, "#action-error", "may or may not have been made");
+    await runStatement(page, "SELECT * FROM music WHERE id = 'song 1'");
+    await shows(page, "#action-error:visible", /is running\.$/);
+    lost = /Scan/;
+    await page.click("#run");
+    await shows(page, "#result-count", "1 item");
+    await page.locator("#error").waitFor({ state: "hidden" });
+    assert.match(await page.textContent("#results:visible #result-count"), /^1 item/);
+  });
+}
+
+function testStates() {
+  pageTest("faithful: the stream view keeps all shards' newest changes, and follows a new stream", async (page) => {
+    const TableName = "torrent";
+    const items = (prefix, length) => Array.from({ length }, (_, i) => ({ id: { S: `${prefix}-${i}` } }));
+    const turn = (StreamSpecification) => dynamodb("UpdateTable", { TableName, StreamSpecification });
+    control("table", "create", TableName, "--key", "id:S", "--stream", "keys-only");
+    await page.goto(`${OPEN}/console/#stream/${TableName}`);
+    await shows(page, "#change-list", "Waiting for changes.");
+    // The page gets all records in one round.
+    let resolve;
+    const written = new Promise((done) => { resolve = done; });
+    await page.route(`${OPEN}/`, (route) => written.then(() => route.continue()));
+    await putAll(TableName, items("early", 600));
+    await putAll(TableName, items("late", 10));
+    resolve();
+    await until(async () => await page.locator("#change-list tr", { hasText: "late" }).count() === 10);
+    assert.equal(await page.locator("#change-list tbody tr").count(), 200);
+    await turn({ StreamEnabled: false });
+    await shows(page, "#change-list", "has been turned off");
+    await turn({ StreamEnabled: true, StreamViewType: "KEYS_ONLY" });
+    await put(TableName, { id: { S: "again" } });
+    await shows(page, "#change-list tr", "again");
+    control("table", "delete", TableName);
+  });
+
+  pageTest("faithful: an index has 0 items only if it is empty", async (page) => {
+    await createTable("indexed", "kind");
+    await put("indexed", { id: { S: "one" } });
+    await alter(page, "/cluster", (cluster) => { cluster.tables = [{ name: "indexed", countedMs: 2 * Date.now() }]; });
+    await alter(page, ".DescribeTable", ({ Table }) => {
+      Table.ItemCount = 1;
+      for (const index of Table.GlobalSecondaryIndexes ?? []) Object.assign(index, { ItemCount: 0, IndexSizeBytes: 0 });
+    });
+    await page.goto(`${OPEN}/console/#tables/indexed`);
+    await shows(page, "#table-details td[data-title=Items]", /^0$/);
+    await put("indexed", { id: { S: "one" }, kind: { S: "new" } });
+    await shows(page, "#table-details td[data-title=Items]", /^–$/);
+  });
+}
+
+export function testFaithfulness() {
+  testValues();
+  testSearches();
+  testStates();
+}
