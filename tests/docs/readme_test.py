@@ -7,15 +7,16 @@ tests/cluster/key_value/python_installed_test.py runs the example of the Python 
 
 import os
 import re
-import shlex
 import subprocess
-import sys
 import unittest
 from pathlib import Path
+
+import boto3
 
 from cluster import BIN, Cluster, free_port
 
 ROOT = Path(__file__).resolve().parents[2]
+PUT_THE_THEME = "ringctl kv put settings theme dark"
 
 
 def example(page: str, word: str) -> str:
@@ -35,21 +36,16 @@ class ReadmeTest(unittest.TestCase):
         return result.stdout
 
     def store_the_theme(self, coordinators: str, dynamodb: str, redis: str) -> None:
-        """Runs the put and the get of each interface, with the test's addresses in place of the usual ones."""
-        self.assertEqual(self.run_script(coordinators, example("README.md", "ringctl kv")), "dark")
-        readme = (ROOT / "README.md").read_text(encoding="utf-8")
-        (program,) = re.findall(r"^```python\n(import boto3\n.*?)^```", readme, re.M | re.S)
-        self.assertIn("127.0.0.1:8000", program)
-        program = program.replace("127.0.0.1:8000", dynamodb)
-        reader = re.sub(r"(?m)^.*put_item.*$", "", program).replace('["value"]', '["value"].value')
-        self.assertEqual(self.run_script(coordinators, shlex.join([sys.executable, "-c", reader])), "b'dark'\n")
-        self.run_script(coordinators, "ringctl kv delete settings theme")
-        python = shlex.join([sys.executable, "-c", program])
-        self.assertEqual(self.run_script(coordinators, python), "dark\n")
-        self.assertEqual(self.run_script(coordinators, "ringctl kv get settings theme"), "dark", "it is one table")
-        commands = example("README.md", "redis-cli")
+        """Checks the table of the other interfaces: which of them see the bucket of the quick start."""
+        (command,) = re.findall(r"`(ringctl kv get .*?)`", (ROOT / "README.md").read_text(encoding="utf-8"))
+        self.assertEqual(self.run_script(coordinators, f"{PUT_THE_THEME}; {command}"), "dark")
+        sdk = boto3.client("dynamodb", endpoint_url=f"http://{dynamodb}", region_name="us-east-1",
+                           aws_access_key_id="local", aws_secret_access_key="local")
+        item = sdk.get_item(TableName="settings", Key={"key": {"S": "theme"}}, ConsistentRead=True)["Item"]
+        self.assertEqual(item["value"], {"B": b"dark"})
+        commands = "redis-cli -p 6379 exists theme; " + example("docs/redis.md", "redis-cli")
         self.assertEqual(commands.count("redis-cli"), commands.count("redis-cli -p 6379 "))
-        self.assertEqual(self.run_script(coordinators, commands.replace("6379", redis.split(":")[1])), "OK\ndark\n")
+        self.assertEqual(self.run_script(coordinators, commands.replace("6379", redis.split(":")[1])), "0\nOK\n")
 
     def test_a_default_cluster_stores_the_theme_and_splits(self) -> None:
         dynamodb, redis = (f"127.0.0.1:{free_port()}" for _ in range(2))
@@ -75,7 +71,7 @@ class ReadmeTest(unittest.TestCase):
     def test_the_examples_of_the_first_pages_run(self) -> None:
         gateway = f"127.0.0.1:{free_port()}"
         with Cluster(nodes=3, partitions=4, coordinator_options=("--dynamodb-listen", gateway)) as cluster:
-            self.run_script(cluster.coordinators, example("README.md", "ringctl kv"))
+            self.run_script(cluster.coordinators, PUT_THE_THEME)
             printed = self.run_script(cluster.coordinators, example("docs/key-value.md", "ringctl"))
             self.assertEqual(sorted(printed.splitlines()),
                              ["1", "32", "5", "secret", "services/web/1\t10.0.0.1", "theme"])

@@ -18,7 +18,7 @@ ROOT = Path(__file__).resolve().parents[2]
 SEPARATOR = "-- end of step --"
 
 
-def tutorial_steps(name: str = "ticket-shop.md") -> list[tuple[str, str]]:
+def tutorial_steps(name: str = "../examples/ticket-shop.md") -> list[tuple[str, str]]:
     """Returns each shell block with the output that the page shows below it, which may be empty."""
     page = (ROOT / "docs" / name).read_text(encoding="utf-8")
     return re.findall(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", page, re.M | re.S)

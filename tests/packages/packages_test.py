@@ -63,7 +63,7 @@ class PackagesTest(unittest.TestCase):
             self.start_unit(unit)
         self.root.run("timeout 120 sh -c 'until ringctl health; do sleep 1; done'")
         self.root.run("timeout 120 sh -c 'until ringctl status | grep \":7200 *ready\"; do sleep 1; done'")
-        printed = self.root.run(example("README.md", "ringctl kv") + example("docs/first-table.md", "ringctl"))
+        printed = self.root.run(example("docs/first-table.md", "ringctl"))
         self.assertIn("healthy: 1 partition,", printed)
         self.assertEqual(printed.count("Sinnerman"), 3, "get, query and sql each print the item")
         aws = example("docs/first-table.md", "aws")

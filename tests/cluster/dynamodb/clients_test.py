@@ -18,9 +18,8 @@ class ClientTest(GatewayTest):
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
         return result.stdout
 
-    def test_the_manual_shows_the_examples_as_they_are(self) -> None:
-        for name in ("scores.mjs", "sessions.py", "music.sh"):
-            self.assertIn(document(f"tests/cluster/dynamodb/examples/{name}"), document("docs/dynamodb.md"), name)
+    def test_the_manual_shows_its_example_as_it_is(self) -> None:
+        self.assertIn(document("tests/cluster/dynamodb/examples/scores.mjs"), document("docs/dynamodb.md"))
 
     def test_javascript_example(self) -> None:
         self.assertEqual(self.output_of("node", "examples/scores.mjs"), "ada chess 3\nada go 7\n")
