@@ -104,8 +104,7 @@ absl::Status ValidateVectorIndex(const IndexSchema& index, const VectorDefinitio
   }
   if (vector.dimensions == 0 || vector.dimensions > kVectorDimensionsMax) {
     return InvalidParameter(absl::StrCat("Number of dimensions must be between 1 and ",
-                                         kVectorDimensionsMax,
-                                         " inclusive for index: ", index.name));
+                                         kVectorDimensionsMax, " inclusive."));
   }
   if (vector.filters.size() > kVectorFiltersMax) {
     return InvalidParameter(absl::StrCat("SearchSchema may have at most ", kVectorFiltersMax,
@@ -133,8 +132,9 @@ absl::Status ValidateVectorAttributes(const TableSchema& table, const Definition
     }
     if (dimensions.emplace(name, index.vector->dimensions).first->second !=
         index.vector->dimensions) {
-      return InvalidParameter(absl::StrCat("The vector indexes on attribute ", name,
-                                           " must have the same number of dimensions"));
+      return InvalidParameter(absl::StrCat(
+          "Conflicting attribute definition for '", name,
+          "'. All VectorIndexes on the same vector attribute must use the same dimensions."));
     }
   }
   return absl::OkStatus();

@@ -69,7 +69,8 @@ std::vector<const KeyAttribute*> SearchAttributesOf(const IndexSchema& index) {
 absl::Status ValidateVectorItem(absl::string_view index, const VectorDefinition& vector,
                                 const Item& item) {
   const auto invalid = [index](const auto&... cause) {
-    return InvalidParameter(absl::StrCat(cause..., " IndexName: ", index));
+    return ValidationError(absl::StrCat("One or more parameter values were invalid. ", cause...,
+                                        " IndexName: ", index));
   };
   for (const KeyAttribute& filter : vector.filters) {
     const AttributeValue* const value = item.Find(filter.name);
@@ -82,7 +83,7 @@ absl::Status ValidateVectorItem(absl::string_view index, const VectorDefinition&
   if (value == nullptr) return absl::OkStatus();
   if (!value->is_list()) {
     return invalid("Invalid type for parameter ", name,
-                   ", Expected: L, Actual: ", TypeName(value->type()));
+                   ", Expected: 32-bit floating point number list");
   }
   const AttributeValue::List& list = value->list();
   if (list.size() != vector.dimensions) {
@@ -90,7 +91,12 @@ absl::Status ValidateVectorItem(absl::string_view index, const VectorDefinition&
                    ", Actual: ", list.size());
   }
   for (size_t i = 0; i < list.size(); ++i) {
-    if (list[i].is_number() && FloatOf(list[i].number()).has_value()) continue;
+    if (!list[i].is_number()) {
+      return invalid(
+          "Invalid type for parameter ", name, "[", i,
+          "], Expected: 32-bit floating point number, Actual: ", TypeName(list[i].type()), ".");
+    }
+    if (FloatOf(list[i].number()).has_value()) continue;
     return invalid("Invalid value for parameter ", name, "[", i,
                    "], Expected: a 32-bit floating-point number");
   }

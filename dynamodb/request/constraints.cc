@@ -208,6 +208,12 @@ absl::Status CheckConstraints(const Field& request) {
     violations.Check(*table, request["TableName"], {.name = table->name, .is_member = true});
     if (absl::Status status = violations.ToStatus(); !status.ok()) return status;
   }
+  // UpdateItem also stops at invalid ReturnValues, where PutItem and DeleteItem go on.
+  if (request.shape->name == "UpdateItem") {
+    const Shape& returned = *request.shape->Find("ReturnValues");
+    violations.Check(returned, request[returned.name], {.name = returned.name, .is_member = true});
+    if (absl::Status status = violations.ToStatus(); !status.ok()) return status;
+  }
   violations.CheckMembers(request, nullptr);
   return violations.ToStatus();
 }

@@ -184,5 +184,6 @@ OPERATION(ListGlobalTables, kOnAccount, kPlain,
 // --- Vectors ---
 OPERATION(SearchVectors, kByRequests, kRepeatable,
           {Strict(TableName()), Strict(Name("IndexName")), Strict(Vector("SearchVector")),
-           Strict(Integer("TopK")), Text("SearchConditionExpression"), Text("ProjectionExpression"),
-           NamePlaceholders(), Attributes("ExpressionAttributeValues"), ReturnCapacity()})
+           Strict(Integer("TopK").AtLeast(1)), Text("SearchConditionExpression"),
+           Text("ProjectionExpression"), NamePlaceholders(),
+           Attributes("ExpressionAttributeValues"), ReturnCapacity()})

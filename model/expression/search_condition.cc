@@ -16,6 +16,11 @@ absl::Status SearchConditionError(const Parts&... parts) {
   return ValidationError(absl::StrCat("SearchConditionExpression ", parts...));
 }
 
+absl::Status InvalidComparator() {
+  return ValidationError(
+      "Invalid SearchConditionExpression: Invalid comparator used in SearchConditionExpression");
+}
+
 absl::Status HashNeedsEquality(const IndexSchema& index) {
   return SearchConditionError(
       "must use = on the HASH attribute, not inside OR or NOT; HASH attribute: ",
@@ -43,11 +48,8 @@ absl::Status CheckSearchOperands(const ConditionNode& term, const KeyAttribute& 
   using enum ConditionNode::Operator;
   if (term.op == kAttributeType || term.op == kBeginsWith || term.op == kContains)
     return SearchConditionError("does not allow this function; function: ", OperatorText(term.op));
-  if (term.op >= kLess && term.op <= kBetween && attribute.type != AttributeType::kNumber) {
-    return SearchConditionError(
-        "allows this operator only on Number (N) attributes; operator: ", OperatorText(term.op),
-        ", attribute: ", attribute.name, ", attribute type: ", TypeName(attribute.type));
-  }
+  if (term.op >= kLess && term.op <= kBetween && attribute.type != AttributeType::kNumber)
+    return InvalidComparator();
   for (const Operand& operand : term.operands) {
     if (operand.is_path() || operand.value->type() == attribute.type) continue;
     return SearchConditionError("has a value of the wrong type; attribute: ", attribute.name,
@@ -66,7 +68,8 @@ absl::Status CheckSearchTerm(const ConditionNode& term, bool is_required, const 
   if (!term.conditions.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const KeyAttribute* const attribute, SearchedAttribute(term, index));
   if (attribute != &index.key.partition) return CheckSearchOperands(term, *attribute);
-  if (!is_required || term.op != kEqual) return HashNeedsEquality(index);
+  if (term.op != kEqual) return InvalidComparator();
+  if (!is_required) return HashNeedsEquality(index);
   if (hash != nullptr)
     return SearchConditionError("must name the HASH attribute only once: ", attribute->name);
   RETURN_IF_ERROR(CheckSearchOperands(term, *attribute));

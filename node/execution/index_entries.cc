@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
+#include "model/error.h"
+#include "model/error_cause.h"
 #include "model/item_codec.h"
 #include "model/vector.h"
 #include "node/storage/index_records.h"
@@ -80,6 +83,20 @@ uint32_t AddEntryMutations(uint64_t table, const model::IndexCodec& index,
   return same_key ? std::max(old_units, new_units) : old_units + new_units;
 }
 
+absl::Status EmptyKeyInUpdate(const model::IndexCodec& index, const model::Item& item) {
+  const bool is_string =
+      std::ranges::any_of(index.KeyAttributesOf(item), [](const model::Attribute& key) {
+        return key.value.is_string() && key.value.bytes().empty();
+      });
+  return model::WithCause(
+      model::ErrorCause::kEmptyKey,
+      model::ValidationError(absl::StrCat(
+          "One or more parameter values are not valid. The update expression attempted to update a "
+          "secondary index key to a value that is not supported. The AttributeValue for a key "
+          "attribute cannot contain an empty ",
+          is_string ? "string" : "binary", " value.")));
+}
+
 }  // namespace
 
 bool AddIndexMutations(const model::TableSchema& table, const model::Item* before,
@@ -105,9 +122,17 @@ bool AddIndexMutations(const model::TableSchema& table, const model::Item* befor
 
 absl::Status ValidateChangedIndexKeys(const model::TableSchema& table, const model::Item* before,
                                       const model::Item& after) {
-  for (const model::IndexCodec& index : model::IndexCodec::AllOf(table)) {
-    const bool unchanged = before != nullptr && HasSameIndexedValues(index, *before, after);
-    if (!unchanged) RETURN_IF_ERROR(index.schema().ValidateKeys(after));
+  // As for a put, an error names a global index rather than a local one.
+  const auto indexes = model::IndexCodec::AllOf(table);
+  for (const bool is_global : {true, false}) {
+    for (const model::IndexCodec& index : indexes) {
+      if (index.is_global() != is_global) continue;
+      if (before != nullptr && HasSameIndexedValues(index, *before, after)) continue;
+      const absl::Status status = index.schema().ValidateKeys(after);
+      if (model::CauseOf(status) == model::ErrorCause::kEmptyKey)
+        return EmptyKeyInUpdate(index, after);
+      RETURN_IF_ERROR(status);
+    }
   }
   return absl::OkStatus();
 }

@@ -68,9 +68,35 @@ class WriteTest(GatewayTest):
                                      UpdateExpression="SET b = if_not_exists(b, :v), c = if_not_exists(c, :v)",
                                      ExpressionAttributeValues={":v": {"S": "x" * size}})
 
-        self.assertEqual(update(204_799)["Attributes"], strings(b="kept", c="kept"))
+        self.assertEqual(update(204_778)["Attributes"], strings(b="kept", c="kept"))
         with self.refused(INVALID, "Item size to update has exceeded"):
-            update(204_800)
+            update(204_779)
+
+    def test_each_action_of_an_update_takes_bytes_from_the_limit(self) -> None:
+        table = self.cluster.create_table("i")
+        stored = {**strings(i="k"), "m": {"M": {}}, "l": {"L": []}}
+        one, tags = {":1": {"N": "1"}}, {":t": {"SS": ["tag"]}}
+        # Each of these sizes leaves the item itself below the limit.
+        for expression, values, fitting in (("SET text1 = :x", {}, 409_573), ("SET m.k = :x", {}, 409_572),
+                                            ("SET l[0] = :x", {}, 409_572), ("SET a = :x REMOVE b, c", {}, 409_573),
+                                            ("SET a = :x ADD n :1", one, 409_555),
+                                            ("SET a = :x DELETE s :t", tags, 409_575)):
+            def update(size: int) -> None:
+                self.cluster.call("UpdateItem", TableName=table, Key=strings(i="k"), UpdateExpression=expression,
+                                  ExpressionAttributeValues={":x": {"S": "x" * size}, **values})
+
+            self.cluster.call("PutItem", TableName=table, Item=stored)
+            with self.subTest(expression):
+                with self.refused(INVALID, "Item size to update has exceeded"):
+                    update(fitting + 1)
+                update(fitting)
+
+    def test_only_a_query_reports_a_missing_projection_as_a_validation_error(self) -> None:
+        query = {"KeyConditionExpression": "id = :v", "ExpressionAttributeValues": {":v": {"S": "a"}}}
+        for operation, more, start in (("Query", query, "1 validation error detected: Must"), ("Scan", {}, "Must")):
+            with self.assertRaises(ApiError) as raised:
+                self.cluster.call(operation, TableName="missing", Select="SPECIFIC_ATTRIBUTES", **more)
+            self.assertRegex(raised.exception.message, f"^{start} specify the AttributesToGet")
 
     def test_numbers_out_of_range_are_refused_whether_given_or_computed(self) -> None:
         table = self.cluster.create_table("id")
@@ -103,7 +129,8 @@ class WriteTest(GatewayTest):
         request = {"TableName": "missing", "Key": strings(id="a")}
         for more, text in (({"UpdateExpression": ""}, "can not be empty"),
                            ({"UpdateExpression": "SET"}, "Syntax error"),
-                           ({"ReturnValues": "X", "ReturnConsumedCapacity": "X"}, "2 validation errors detected"),
+                           ({"ReturnValues": "X", "ReturnConsumedCapacity": "X"}, "1 validation error detected"),
+                           ({"ReturnItemCollectionMetrics": "X", "ReturnConsumedCapacity": "X"}, "2 validation errors"),
                            ({"Key": {"id": {"SS": []}}, "ReturnValues": "X"}, "at 'returnValues'"),
                            ({"Key": {"id": {"X": "a"}}}, "Supplied AttributeValue is empty"),
                            ({"UpdateExpression": "REMOVE a", "Expected": {}}, "Can not use both"),

@@ -58,6 +58,25 @@ class TransactionTest(SdkTest):
             {"Code": "None"}, {"Code": "ConditionalCheckFailed", "Message": "The conditional request failed"}])
         self.assertEqual(self.db.scan(TableName=table)["Items"], [])
 
+    def test_an_empty_index_key_refuses_an_update_and_a_wrong_type_cancels_it(self) -> None:
+        table = self.cluster.create_table("id", "at", LocalSecondaryIndexes=[index("near", "id", "city")],
+                                          GlobalSecondaryIndexes=[index("wide", "city")])
+
+        def move(value: Json) -> Json:
+            return {"TableName": table, "Key": strings(id="a", at="1"), "UpdateExpression": "SET city = :c",
+                    "ExpressionAttributeValues": {":c": value}}
+
+        other = put(table, "", Item=strings(id="b", at="1"))
+        empty = "attempted to update a secondary index key"
+        with self.fails("ValidationException", empty):
+            self.db.update_item(**move({"S": ""}))
+        with self.fails("ValidationException", empty):
+            self.db.transact_write_items(TransactItems=[other, {"Update": move({"S": ""})}])
+        with self.fails(CANCELED, "[None, ValidationError]") as error:
+            self.db.transact_write_items(TransactItems=[other, {"Update": move({"BOOL": True})}])
+        self.assertRegex(error["CancellationReasons"][1]["Message"], "Actual: BOOL IndexName: wide$")
+        self.assertEqual(self.db.scan(TableName=table)["Items"], [])
+
     def test_two_actions_on_one_item_are_refused(self) -> None:
         table = self.cluster.create_table("id")
         arn = self.cluster.describe(table)["TableArn"]

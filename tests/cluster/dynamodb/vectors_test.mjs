@@ -129,20 +129,22 @@ const scenarios = {
     }
     const equality = "must use = on the HASH attribute, not inside OR or NOT; HASH attribute: shop";
     for (const [condition, message] of Object.entries({
-      "shop < :a": equality, "shop = :a OR kind = :x": equality, "NOT shop = :a": equality, "kind = :x": equality,
+      "shop = :a OR kind = :x": equality, "NOT shop = :a": equality, "kind = :x": equality,
       "shop = :a AND shop = :b": "must name the HASH attribute only once: shop",
-      "shop = :a AND kind < :x": "allows this operator only on Number (N) attributes; operator: <, attribute: kind, attribute type: S",
       "shop = :a AND id = :x": "must not contain any attributes that is not in SearchSchema. Invalid attribute: id",
       "shop = :1": "has a value of the wrong type; attribute: shop, attribute type: S, value type: N",
     })) await refused(search("shops", [0, 0], where(condition)), `SearchConditionExpression ${message}`);
+    for (const condition of ["shop < :a", "shop <> :a", "shop = :a AND kind BETWEEN :x AND :x"]) {
+      await refused(search("shops", [0, 0], where(condition)), /^Invalid SearchConditionExpression: Invalid comparator/);
+    }
     await refused(search("shops", [0, 0]), "SearchConditionExpression must be provided when SearchSchema has a HASH key");
   },
 
   async errors() {
     const provisioned = { BillingMode: "PROVISIONED", ProvisionedThroughput: { ReadCapacityUnits: 1, WriteCapacityUnits: 1 } };
     await refused(create([index("one")], provisioned), /PAY_PER_REQUEST/);
-    await refused(create([index("one", { Dimensions: 4097 })]), /between 1 and 4096/);
-    await refused(create([index("one"), index("two", { Dimensions: 3 })]), /same number of dimensions/);
+    await refused(create([index("one", { Dimensions: 4097 })]), /between 1 and 4096 inclusive\.$/);
+    await refused(create([index("one"), index("two", { Dimensions: 3 })]), /definition for 'v'\. .* use the same dimensions\.$/);
     await refused(create([index("one"), index("one")]), /Duplicate index name/);
     await refused(create([..."abcdef"].map((name) => index(name.repeat(3)))), /limit of 5/);
     await refused(create([index("one", schema("other"))]), /One element in SearchSchema is not defined/);
@@ -151,8 +153,9 @@ const scenarios = {
     await refused(client.updateTable({ TableName, .../** @type {Json} */ (provisioned) }), /PAY_PER_REQUEST/);
 
     for (const [cause, more] of Object.entries({
-      "Invalid size for parameter v, Expected: 2, Actual: 1": { v: { L: numbers([1]) } }, "Invalid type": { v: { B: new Uint8Array(8) } },
-      "v.0.": { v: { L: [{ S: "1" }, { N: "1" }] } }, "v.1.": { v: { L: numbers([1, "3.5e38"]) } },
+      "invalid\\. Invalid size for parameter v, Expected: 2, Actual: 1": { v: { L: numbers([1]) } },
+      "type for parameter v, Expected: .* number list IndexName": { v: { B: new Uint8Array(8) } },
+      "type for parameter v.0., .* Actual: S\\. IndexName": { v: { L: [{ S: "1" }, { N: "1" }] } }, "v.1.": { v: { L: numbers([1, "3.5e38"]) } },
       "Type mismatch": { shop: { N: "1" } }, "empty string": { shop: { S: "" } }, "attribute price": { price: { S: "1" } },
     })) {
       const [Item, [[name, value]], message] = [item("bad", [0, 0], more), Object.entries(more), new RegExp(cause)];
@@ -168,6 +171,7 @@ const scenarios = {
 
     await refused(search("near", [1, 0], { TopK: 101 }),
       "Provided TopK value '101' is out of valid range. The value must be between 1 and 100 inclusive");
+    await refused(search("near", [1, 0], { TopK: -3 }), /'topK' .* greater than or equal to 1$/);
     await refused(search("near", [1]), "Input search vector dimension 1 does not match vector index dimension 2");
     for (const element of [{ L: numbers([1, 0]) }, { N: "1e39" }, { N: "NaN" }]) {
       await refused(search("near", [], { SearchVector: [element] }),

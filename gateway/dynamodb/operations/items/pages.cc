@@ -9,6 +9,7 @@
 #include "dynamodb/errors.h"
 #include "dynamodb/request/arn.h"
 #include "dynamodb/request/expressions.h"
+#include "dynamodb/request/wording.h"
 #include "gateway/dynamodb/operations/items/capacity.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "model/error_cause.h"
@@ -34,9 +35,10 @@ absl::Status CheckSelect(const Field& request) {
       request["AttributesToGet"] ? request["AttributesToGet"] : request["ProjectionExpression"];
   if (select == "SPECIFIC_ATTRIBUTES") {
     if (projection) return absl::OkStatus();
-    return ValidationError(
+    const absl::Status missing = ValidationError(
         "Must specify the AttributesToGet or ProjectionExpression when choosing to get "
         "SPECIFIC_ATTRIBUTES");
+    return request.shape->name == "Query" ? InValidationEnvelope(missing) : missing;
   }
   if (!select.empty() && projection) {
     return ValidationError(absl::StrCat("Cannot specify the ", projection.name,

@@ -12,6 +12,7 @@
 #include "dynamodb/request/arn.h"
 #include "dynamodb/statement_page.h"
 #include "gateway/dynamodb/operations/items/capacity.h"
+#include "model/error_cause.h"
 #include "model/item_codec.h"
 #include "serving/activity/table_metrics.h"
 
@@ -61,6 +62,9 @@ absl::Status CancellationOf(const Actions& actions, const data::v1::Response& re
   std::vector<std::string> reasons;
   for (size_t i = 0; i < actions.size(); ++i) {
     const data::v1::Response& result = ResultAt(response, i);
+    // DynamoDB refuses an update with an empty index key before the transaction begins.
+    if (result.cause() == static_cast<uint32_t>(model::ErrorCause::kEmptyKey))
+      return ValidationError(result.message());
     const CancellationReason reason = ReasonOf(actions[i], result);
     JsonWriter json;
     json.Text("Code", reason.code);
