@@ -3,7 +3,7 @@
 import { dynamodb, hasType, itemCall, UnknownOutcome } from "./api.js";
 import { element, messageOf, note } from "./dom.js";
 import { ask, field, input, plainButton, row, select, typedName } from "./forms.js";
-import { binaryOf, formatValue, isSame, parseValue } from "./notation.js";
+import { binaryOf, editableValue, formatValue, isSame, parseValue } from "./notation.js";
 import { INVISIBLE, storedNotation } from "./text.js";
 
 /**
@@ -50,16 +50,14 @@ function attributeFields(name, value, role) {
   const names = Object.fromEntries(Object.entries(TYPES).map(([type, [text]]) => [type, text]));
   const shownType = (value.S ?? "").search(INVISIBLE) < 0 ? Object.keys(value)[0] : "QUOTED";
   const type = Object.assign(select(names, shownType), { disabled: role !== "other" });
-  const shown = shownType === "S" ? value.S ?? "" : value.NULL || role === "key" ? "" : formatValue(value);
+  const shown = shownType === "S" ? value.S ?? "" : value.NULL || role === "key" ? "" : editableValue(value);
   const rows = Math.min(shown.split("\n").length + Math.floor(shown.length / 30), 6);
   // In a new key, Enter submits the dialog and does not become a part of the key.
   /** @type {HTMLInputElement | HTMLTextAreaElement} */
   let text = input();
   if (role !== "key") text = Object.assign(element("textarea", ""), { spellcheck: false, rows, value: shown });
   text.readOnly = role === "fixed key";
-  const showType = () => Object.assign(text, {
-    placeholder: TYPES[type.value][1], disabled: type.value === "NULL", className: type.value === "S" ? "" : "notation",
-  });
+  const showType = () => Object.assign(text, { placeholder: TYPES[type.value][1], disabled: type.value === "NULL" });
   type.onchange = showType;
   showType();
   /** @returns {[string, Value]} */
@@ -162,8 +160,9 @@ async function update(address, before, after) {
     });
   } catch (error) {
     if (error instanceof Error && hasType(error, "ValidationException")) {
-      error.message = error.message.replace(/ExpressionAttribute\w+/, "The item")
-        .replace(/for key [:#](\d+)$/, (_, i) => `in the attribute ${changed[i]}`);
+      const [, place] = /for key [:#](\d+)$/.exec(error.message) ?? [];
+      const cause = error.message.replace(/ExpressionAttribute\w+ contains invalid \w+: | for key \S+$|\.$/g, "");
+      error.message = `${cause}. Check ${place ? changed[Number(place)] : changed.join(", ")}.`;
     }
     throw error;
   }

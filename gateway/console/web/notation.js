@@ -1,11 +1,11 @@
 // The one notation in which the console shows and reads a value. It is JSON, with <<"a", "b">> for a set and
 // base64:AQI= for a binary value. Numbers stay text, which keeps all 38 digits.
 
-import { INVISIBLE, storedNotation } from "./text.js";
+import { INVISIBLE, RIGHT_TO_LEFT, storedNotation } from "./text.js";
 
 /** @typedef {import("./items.js").Value} Value */
 
-const TOKEN = /"(?:[^"\\]|\\.)*"|<<|>>|base64:[\w+/=]*|[\w.+-]+|\S/g;
+const TOKEN = /"(?:[^"\\]|\\.)*"|<<|>>|base64:[\w+/=]*|[\w.+-]+|[^\s\u200e]/g;
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 // The server has these limits too, but its errors do not name the attribute.
 const DIGITS_MAX = 38;
@@ -27,6 +27,14 @@ export function formatValue(value) {
   if (value.B !== undefined) return `base64:${value.B}`;
   return value.N ?? String(value.BOOL ?? null);
 }
+
+/**
+ * Formats a value for a text box. A left-to-right mark, which parseValue skips, follows each string in the other
+ * direction, so that the string does not reorder its neighbours.
+ * @param {Value} value
+ */
+export const editableValue = (value) =>
+  formatValue(value).replace(TOKEN, (token) => (RIGHT_TO_LEFT.test(token) ? `${token}\u200e` : token));
 
 /** Returns the lines of indented JSON, with its invisible characters escaped. @param {unknown} json */
 export const jsonLines = (json) => JSON.stringify(json, null, 2).replace(INVISIBLE, escaped).split("\n")

@@ -10,7 +10,7 @@ const UTF8_OR_BYTE = new RegExp(
   "([\\xc2-\\xdf]|\\xe0[\\xa0-\\xbf]|\\xed[\\x80-\\x9f]|[\\xe1-\\xec\\xee\\xef][\\x80-\\xbf]|" +
   "(?:\\xf0[\\x90-\\xbf]|\\xf4[\\x80-\\x8f]|[\\xf1-\\xf3][\\x80-\\xbf])[\\x80-\\xbf])[\\x80-\\xbf]|[\\x80-\\xff]", "g");
 // In a notation, from the first letter of a right-to-left script to the end of its string.
-const RIGHT_TO_LEFT =
+export const RIGHT_TO_LEFT =
   /([\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}](?:[^"\\]|\\.)*)/u;
 const BYTE_SURROGATES = 0xdc00;
 

@@ -52,6 +52,10 @@ function testValues() {
     await press(page, "Edit");
     await dialogOf(page).waitFor();
     await picture(page, "editor-scripts");
+    const box = dialogOf(page).getByLabel("Value", { exact: true }).last();
+    await submit(page, { Value: (await box.inputValue()).replace("3", "4") });
+    const stored = await dynamodb("GetItem", { TableName: "scripts", Key: { id: Item.id }, ConsistentRead: true });
+    assert.deepEqual(stored.Item.list.L, Item.list.L.with(-1, { N: "4" }));
   });
 
   pageTest("faithful: the Activity page shows a key without the server's escapes", async (page) => {
@@ -72,8 +76,8 @@ function testValues() {
     await shows(page, "#table-details h2", "tidy active");
     await page.click("#table-details >> text=Browse items");
     await press(page, "Create item");
-    await dialogOf(page).getByLabel("Value").pressSequentially("one\n");
-    await shows(page, "#action-success", "The item was created.");
+    await Promise.all([shows(page, "#action-success", "The item was created."),
+      dialogOf(page).getByLabel("Value").pressSequentially("one\n")]);
     const { Items } = await dynamodb("Scan", { TableName: "tidy", ConsistentRead: true });
     assert.deepEqual(Items, [{ id: { S: "one" } }]);
   });

@@ -17,6 +17,7 @@ function testEditing() {
     await createTable("notes", "kind");
     const wide = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i}`, { N: "1" }]));
     await put("notes", { id: { S: "one" }, ...wide });
+    await page.clock.install();
     await page.goto(`${OPEN}/console/#items/notes`);
     await shows(page, "#item-list", "These are 40 of 61 attributes.");
     await press(page, "Create item");
@@ -27,7 +28,9 @@ function testEditing() {
     await picture(page, "saved");
     await page.unrouteAll();
     // The list of tables is read every 5 s, which must not count for the items.
-    await shows(page, "#age", /^Updated ([89]|\d\d+) s ago/);
+    await Promise.all([page.waitForResponse(`${OPEN}/`), page.clock.fastForward(600_000)]);
+    await page.locator("#items:not(.stale)").waitFor();
+    await shows(page, "#age", /^Updated \d+ min ago/);
     await page.click("#refresh");
     await shows(page, "#result-count", "2 items");
   });
@@ -41,7 +44,7 @@ function testEditing() {
     for (const [Type, Value] of [["N", "1".repeat(39)], ["B", "A"], ["SS", '<<"a", "a">>'], ["L", "[1e-131]"]]) {
       await submit(page, { Attribute: `of${Type}`, Type, Value }, `The value of of${Type} is not valid`);
     }
-    await submit(page, { Attribute: "equal", Type: "NS", Value: "<<1, 1.0>>" }, /duplicates.*in the attribute equal/);
+    await submit(page, { Attribute: "equal", Type: "NS", Value: "<<1, 1.0>>" }, /duplicates\. Check equal\.$/);
     for (const answer of ["dismiss", "dismiss", "accept"]) {
       assert.ok(await dialogOf(page).isVisible());
       await Promise.all([page.waitForEvent("dialog").then((each) => each[answer]()), page.keyboard.press("Escape")]);
@@ -137,7 +140,6 @@ function testJobs() {
     });
     await page.goto(`${OPEN}/console/#backups`);
     await shows(page, "#backup-warnings", /^the backup of table t[^]*12\)$/);
-    await page.unrouteAll();
 
     securedControl("backup", "create", "--all", "--name", "whole");
     const rows = page.locator("#backup-list tr", { hasText: /^whole/ });

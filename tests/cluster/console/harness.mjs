@@ -75,15 +75,15 @@ export async function putAll(TableName, items) {
   }
 }
 
-/** Lets `change` alter the page's answers to a call: an operation of DynamoDB, or the end of a path. */
+/** Lets `change` alter the open cluster's answers to a call: an operation of DynamoDB, or the end of a path. */
 export function alter(page, call, change) {
-  return page.route("**", async (route) => {
+  return page.route(`${OPEN}/**`, async (route) => {
     const sent = route.request();
     if (!(sent.headers()["x-amz-target"] ?? sent.url()).endsWith(call)) return route.fallback();
-    const { text } = await request("POST", new URL(sent.url()).pathname, sent.headers(), sent.postData() ?? "");
+    const { status, text } = await request("POST", new URL(sent.url()).pathname, sent.headers(), sent.postData() ?? "");
     const json = JSON.parse(text);
-    change(json);
-    return route.fulfill({ json });
+    if (status === 200) change(json);
+    return route.fulfill({ status, json });
   });
 }
 
