@@ -18,6 +18,8 @@ using std::chrono::milliseconds;
 
 // Timers do not count the time that a machine sleeps, so the clock is read at least this often.
 constexpr Duration kLockStepMax = std::chrono::seconds(1);
+// So many waiters at the front of the queue look at the lock at each step, and the others seldom.
+constexpr size_t kNearWaiters = 16;
 
 absl::Status CheckLockOptions(absl::string_view name, const LockOptions& options) {
   RETURN_IF_ERROR(CheckLockName(name));
@@ -41,7 +43,7 @@ absl::Status ReasonToWait(const LockRecord& lock, size_t ahead) {
     reason = absl::StrCat("another client holds it, with token ", lock.fence,
                           lock.client.has_value() ? ": " + *lock.client : "");
   }
-  if (ahead > 0) absl::StrAppend(&reason, "; waiters ahead: ", ahead);
+  if (ahead > 0) absl::StrAppend(&reason, "; waiters ahead: at most ", ahead);
   return MakeError(ErrorKind::kConditionFailed, reason);
 }
 
@@ -149,9 +151,9 @@ void LockClaim::ReadItem() {
 }
 
 // A waiter that becomes first has then already counted the term of a dead holder.
-void LockClaim::Glance() {
+void LockClaim::Glance(Duration pause) {
   const Instant now = runtime_->clock().Now();
-  if (glanced_.has_value() && WaiterElapsed(*glanced_, now) < kLockStepMax / 2) return;
+  if (glanced_.has_value() && WaiterElapsed(*glanced_, now) < pause) return;
   if (!std::exchange(glanced_, now).has_value() || MUTANT("waiter-restarts-term")) return;
   ReadTimedItem(*runtime_, table_, name_)
       .OnReady([self = shared_from_this()](const absl::StatusOr<TimedItem>& read) {
@@ -223,7 +225,7 @@ void LockClaim::Decide() {
     }
     if (!ahead.has_value()) return WaitFor(absl::OkStatus(), kLockStepMax);
     if (*ahead > 0) {
-      if (*ahead < LockQueue::kAwakeWaiters) Glance();
+      Glance(*ahead < kNearWaiters ? kLockStepMax / 2 : 5 * kLockStepMax);
       return WaitFor(ReasonToWait(seen_->record, *ahead), kLockStepMax);
     }
   }

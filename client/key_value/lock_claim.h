@@ -83,7 +83,7 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
 
   void Start();
   void ReadItem();
-  void Glance();
+  void Glance(Duration pause);
   void WatchItem(bool wanted);
   void NoteItem(const absl::StatusOr<Snapshot>& read);
   absl::Status NoteSighting(const Snapshot& item);

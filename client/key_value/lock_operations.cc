@@ -5,9 +5,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "client/client_request.h"
-#include "client/key_value/handles.h"
 #include "client/key_value/lock_holding.h"
+#include "client/key_value/lock_line.h"
 #include "client/key_value/lock_records.h"
 #include "client/key_value/lock_tokens.h"
 #include "client/key_value_runtime.h"
@@ -21,78 +20,120 @@ namespace {
 // The number of items that Prune reads and deletes at a time.
 constexpr uint32_t kPrunedPageItems = 256;
 
-// Adds the item of a lock or of its queue to the lock's state.
-absl::Status AddLockItem(absl::string_view table, const Item& item,
-                         std::map<std::string, LockState>& locks) {
-  ASSIGN_OR_RETURN(const std::string key, Get<std::string>(item, "name"));
-  absl::string_view name = key;
-  const bool is_queue = absl::ConsumePrefix(&name, kLockQueuePrefix);
-  LockState& lock = locks[std::string(name)];
-  lock.name = std::string(name);
-  if (is_queue) {
-    for (const QueuedWaiter& each : WaitersIn(item))
-      lock.waiters.push_back({each.record.client, each.record.since_ms, each.record.renewed_ms});
-    return absl::OkStatus();
-  }
+// The number of places that Inspect reads at a time.
+constexpr uint64_t kInspectedPlaces = 256;
+
+absl::StatusOr<LockState> StateOfLock(absl::string_view table, const Item& item) {
+  ASSIGN_OR_RETURN(const std::string name, Get<std::string>(item, "name"));
   const absl::StatusOr<LockRecord> record = FromItem<LockRecord>(item);
   if (!record.ok()) return InLock(table, name, record.status());
+  LockState lock{.name = name};
   lock.token = record->fence;
   lock.is_broken = record->holder == kBrokenHolder;
   lock.term = std::chrono::milliseconds(record->term_ms);
   lock.value = record->value.bytes;
   if (IsHeld(*record))
     lock.holder = {record->client.value_or(""), record->since_ms.value_or(0), record->renewed_ms};
-  return absl::OkStatus();
+  return lock;
 }
 
-absl::StatusOr<LockState> StateOfLock(absl::string_view table, const std::string& name,
-                                      const std::vector<data::v1::Response>& responses) {
-  std::map<std::string, LockState> locks = {{name, {.name = name}}};
-  for (const data::v1::Response& response : responses) {
-    const absl::StatusOr<ReadResult> read = client::ReadResultOf(response);
-    // The longest names leave no room for the prefix, and so have no queue.
-    if (&response != responses.data() && KindOf(read.status()) == ErrorKind::kValidation) continue;
-    if (!read.ok()) return InLock(table, name, read.status());
-    if (read->found) RETURN_IF_ERROR(AddLockItem(table, read->item, locks));
+LockClient ClientOfWaiter(const WaiterRecord& waiter) {
+  return {waiter.client, waiter.since_ms, waiter.renewed_ms};
+}
+
+// An older client stands before the first waiter of the line that has arrived after it.
+Future<absl::StatusOr<std::vector<LockClient>>> ReadWaiters(LockLine line) {
+  std::vector<LockClient> waiters;
+  auto first_read = line.Read(0, 0, /*wants_shared_queue=*/true);
+  const absl::StatusOr<LockLine::View> view = co_await first_read;
+  if (!view.ok()) co_return view.status();
+  const LineRecord tickets = view->line.value_or(LineRecord());
+  const uint64_t end = std::min(tickets.next_ticket, tickets.first_ticket + kLockPlaces);
+  for (uint64_t first = tickets.first_ticket; first < end; first += kInspectedPlaces) {
+    auto read = line.Read(first, std::min(end - first, kInspectedPlaces), false);
+    const absl::StatusOr<LockLine::View> part = co_await read;
+    if (!part.ok()) co_return part.status();
+    for (const PlaceRecord& place : part->places) {
+      if (IsLive(place, tickets) && !IsOverdue(place.waiter, line.now_ms()))
+        waiters.push_back(ClientOfWaiter(place.waiter));
+    }
   }
-  return locks.at(name);
+  auto position = waiters.begin();
+  for (const QueuedWaiter& older : WaitersIn(view->shared_queue)) {
+    if (older.record.has_place.has_value()) continue;
+    while (position != waiters.end() && position->since_ms <= older.record.since_ms) ++position;
+    position = waiters.insert(position, ClientOfWaiter(older.record)) + 1;
+  }
+  co_return waiters;
 }
 
-// The scan skips free locks, so one that only has waiters is read separately.
+Future<absl::StatusOr<LockState>> InspectLock(Runtime* runtime, TableHandle table,
+                                              std::string name) {
+  if (const absl::Status valid = CheckLockName(name); !valid.ok())
+    co_return InLock(table.name(), name, valid);
+  auto lock_read = ReadTimedItem(*runtime, table, name);
+  const absl::StatusOr<TimedItem> read = co_await lock_read;
+  if (!read.ok()) co_return InLock(table.name(), name, read.status());
+  absl::StatusOr<LockState> lock = LockState{.name = name};
+  if (!read->snapshot.items.empty()) lock = StateOfLock(table.name(), read->snapshot.items.front());
+  if (!lock.ok()) co_return lock;
+  auto waiters_read = ReadWaiters(LockLine(*runtime, table, name));
+  absl::StatusOr<std::vector<LockClient>> waiters = co_await waiters_read;
+  // The longest names leave no room for a prefix, and so have no queue.
+  if (KindOf(waiters.status()) == ErrorKind::kValidation) co_return lock;
+  if (!waiters.ok()) co_return InLock(table.name(), name, waiters.status());
+  lock->waiters = *std::move(waiters);
+  co_return lock;
+}
+
+// The scan skips free locks and places, so a lock with a line or a queue is read separately.
 Future<absl::StatusOr<std::vector<LockState>>> CollectLocks(LockTable locks, std::string table,
                                                             ItemRange<Item> items) {
-  std::map<std::string, LockState> found;
+  std::map<std::string, std::optional<LockState>> found;  // empty: it may have waiters
   while (items.has_more_pages()) {
     auto next = items.NextPageAsync();
     const absl::StatusOr<std::vector<Item>> page = co_await next;
     if (!page.ok()) co_return page.status();
     for (const Item& item : *page) {
-      const absl::Status added = AddLockItem(table, item, found);
-      if (!added.ok()) co_return added;
+      const std::string key = Get<std::string>(item, "name").value_or("");
+      absl::string_view name = key;
+      if (absl::ConsumePrefix(&name, kLockLinePrefix) ||
+          absl::ConsumePrefix(&name, kLockQueuePrefix)) {
+        found[std::string(name)].reset();
+        continue;
+      }
+      const absl::StatusOr<LockState> lock = StateOfLock(table, item);
+      if (!lock.ok()) co_return lock.status();
+      found.try_emplace(key, *lock);
     }
   }
   std::vector<LockState> listed;
   for (auto& each : found) {
-    LockState& lock = each.second;
-    if (lock.token == 0 && !lock.waiters.empty()) {
-      auto read = locks.InspectAsync(lock.name);
+    std::optional<LockState>& lock = each.second;
+    if (!lock.has_value()) {
+      auto read = locks.InspectAsync(each.first);
       absl::StatusOr<LockState> state = co_await read;
       if (!state.ok()) co_return state.status();
       lock = *std::move(state);
     }
-    if (lock.holder.has_value() || lock.is_broken || !lock.waiters.empty())
-      listed.push_back(std::move(lock));
+    if (lock->holder.has_value() || lock->is_broken || !lock->waiters.empty())
+      listed.push_back(*std::move(lock));
   }
   co_return listed;
 }
 
-// Deleting a queue or a bell can cost a waiter only its place or a period.
+// Deleting a part of a queue or a bell can cost a waiter only its place or a period.
 bool IsUnusedLockItem(const Item& item, int64_t before_ms, const Clock& clock) {
+  constexpr int64_t kLineUnusedAfterMs = 10'000;
   const std::string name = Get<std::string>(item, "name").value_or("");
   if (absl::StartsWith(name, kLockBellPrefix)) return true;
+  if (absl::StartsWith(name, kLockLinePrefix))
+    return Get<int64_t>(item, "renewed_ms").value_or(0) + kLineUnusedAfterMs <= before_ms;
+  if (absl::StartsWith(name, kLockPlacePrefix))
+    return IsOverdue(FromItem<PlaceRecord>(item).value_or(PlaceRecord()).waiter, before_ms);
   if (absl::StartsWith(name, kLockQueuePrefix)) {
     return std::ranges::all_of(WaitersIn(item), [before_ms](const QueuedWaiter& each) {
-      return each.record.renewed_ms + 3 * int64_t{each.record.period_ms} <= before_ms;
+      return IsOverdue(each.record, before_ms);
     });
   }
   const absl::StatusOr<LockRecord> lock = FromItem<LockRecord>(item);
@@ -177,16 +218,7 @@ absl::StatusOr<LockState> LockTable::Inspect(absl::string_view name) const {
 }
 
 Future<absl::StatusOr<LockState>> LockTable::InspectAsync(absl::string_view name) const {
-  return Future<absl::StatusOr<LockState>>::Start([&](auto done) {
-    if (const absl::Status valid = key_value::CheckLockName(name); !valid.ok())
-      return done(key_value::InLock(table_.name(), name, valid));
-    key_value::Handles::ClientOf(table_).ExecuteAll(
-        {client::GetRequest(table_.name(), *key_value::LockKey(name).item(), {}),
-         client::GetRequest(table_.name(), *key_value::LockQueueKey(name).item(), {})},
-        [done, table = table_.name(), lock = std::string(name)](const auto& responses) {
-          done(key_value::StateOfLock(table, lock, responses));
-        });
-  });
+  return key_value::InspectLock(runtime_, table_, std::string(name));
 }
 
 absl::StatusOr<std::vector<LockState>> LockTable::List() const {
@@ -195,7 +227,9 @@ absl::StatusOr<std::vector<LockState>> LockTable::List() const {
 
 Future<absl::StatusOr<std::vector<LockState>>> LockTable::ListAsync() const {
   return key_value::CollectLocks(
-      *this, table_.name(), table_.Scan("attribute_exists(holder) OR attribute_exists(tickets)"));
+      *this, table_.name(),
+      table_.Scan("attribute_exists(holder) OR attribute_exists(next_ticket) OR "
+                  "attribute_exists(tickets)"));
 }
 
 absl::Status LockTable::Break(absl::string_view name, const LockBreakOptions& options) const {

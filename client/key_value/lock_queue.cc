@@ -3,258 +3,285 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "client/client_request.h"
-#include "client/key_value/handles.h"
+#include "client/key_value/lock_holding.h"
+#include "client/key_value/shared_queue.h"
 #include "common/probes/mutants.h"
+#include "common/process/features.h"
 
 namespace ringleader::key_value {
 namespace {
 
-// Every waiter rewrites the whole item, so the cost grows with the square of their number. Further
-// waiters stay outside, and join in any order as places become free.
-constexpr uint64_t kQueuePlaces = 256;
-// This keeps an update within the size of an expression.
-constexpr size_t kRemovalsMax = 100;
-constexpr int kRestingPeriods = 20;
-
-// Rings for the first live waiter, or deletes the queue if it has none. If either write fails, the
-// waiter finds its turn within a period, or the item stays until it is pruned.
-void WakeSuccessor(const TableHandle& table, const Attributes& key, const Item& queue,
-                   const std::function<bool(uint64_t)>& is_dead,
-                   const std::shared_ptr<void>& keeps_open) {
-  const std::vector<QueuedWaiter> waiters = WaitersIn(queue);
-  const auto next = std::ranges::find_if_not(waiters, is_dead, &QueuedWaiter::id);
-  const auto ignore = [keeps_open](const TableHandle::Written&) {};
-  if (next == waiters.end()) {
-    const uint64_t tickets = Get<uint64_t>(queue, "tickets").value_or(0);
-    table.RemoveAsync(key, "tickets = :seen", {{":seen", tickets}}).OnReady(ignore);
-  } else if (!MUTANT("queue-wakes-nobody")) {
-    table.UpdateAsync(LockBellKey(next->id), "ADD rings :one", {{":one", 1}}).OnReady(ignore);
-  }
-}
+// A waiter sees the last beat up to a period late. It answers the stall two periods after that, and
+// cuts the others off after four. Dead waiters thus delay the queue by less than the shortest term.
+constexpr Duration kLinePeriod = std::chrono::milliseconds(600);
+constexpr Duration kAnsweredStall = kLinePeriod * 3 / 2;
+constexpr Duration kFatalStall = kLinePeriod * 7 / 2;
+static_assert(5 * kLinePeriod <= kLockTermMin);
+// A place is renewed only so that an operator and Prune can tell that it lives. Its period is a
+// second for each ticket in the line, so all places together cause one write a second.
+constexpr uint64_t kPlacePeriodSecondsMin = 10;
+constexpr uint64_t kPlacePeriodSecondsMax = 3600;
+// A ticket that is further from the line is from an earlier one, and its waiter draws a new one.
+constexpr uint64_t kReadmittedTicketsMax = 1024;
+// A remote client names its own ticket, and this keeps the sums from overflowing.
+constexpr uint64_t kTicketMax = uint64_t{1} << 52;
 
 }  // namespace
 
 LockQueue::LockQueue(Runtime& runtime, TableHandle table, absl::string_view name, Waiter waiter,
                      std::function<void()> on_change)
     : runtime_(runtime.shared_from_this()),
-      table_(std::move(table)),
-      client_owner_(Handles::ClientOf(table_).Retain()),
-      key_(LockQueueKey(name)),
+      line_(runtime, std::move(table), name),
       waiter_(std::move(waiter)),
-      listener_(runtime.NewId()),
-      since_ms_(runtime.clock().WallMicros() / 1000),
-      bell_key_(WatchKeyOf(client::GetRequest(table_.name(), *LockBellKey(waiter_.id).item(), {}))),
-      on_change_(std::move(on_change)) {}
+      claim_(runtime.NewId()),
+      since_ms_(line_.now_ms()),
+      bell_key_(WatchKeyOf(
+          client::GetRequest(line_.table().name(), *LockBellKey(waiter_.id).item(), {}))),
+      on_change_(std::move(on_change)) {
+  if (waiter_.ticket > kTicketMax) waiter_.ticket.reset();
+}
 
+// A waiter that has reconnected must take over its place, or that would stay behind.
 void LockQueue::Look() {
-  wants_read_ = true;
+  if (on_change_ == nullptr) return;
+  wants_read_ = reads_shared_queue_ = true;
+  if (waiter_.ticket.has_value()) Join();
   Advance();
 }
 
 void LockQueue::Join() {
-  if (std::exchange(has_joined_, true)) return;
+  if (on_change_ == nullptr || std::exchange(has_joined_, true)) return;
   ahead_.reset();
-  wants_write_ = true;
+  tick_timer_ =
+      runtime_->executor().PostAfter(kLinePeriod, [self = shared_from_this()] { self->Tick(); });
+  wants_read_ |= !is_informed_ && !is_busy_;
   Advance();
 }
 
 void LockQueue::Leave() {
   if (std::exchange(on_change_, nullptr) == nullptr) return;
-  runtime_->executor().Cancel(write_timer_);
+  runtime_->executor().Cancel(tick_timer_);
   WatchBell(false);
-  if (may_be_listed_) keeps_open_ = runtime_->KeepOpen();
+  if (has_joined_) keeps_open_ = runtime_->KeepOpen();
+  Advance();
+}
+
+void LockQueue::Tick() {
+  tick_timer_ =
+      runtime_->executor().PostAfter(kLinePeriod, [self = shared_from_this()] { self->Tick(); });
+  wants_read_ = wants_beat_ = true;
+  reads_shared_queue_ |= IsFirst();
   Advance();
 }
 
 void LockQueue::Advance() {
   if (is_busy_) return;
   if (on_change_ == nullptr) return Depart();
-  const bool is_full =
-      !waiter_.ticket.has_value() && others_.size() - DeadWaiters().size() >= kQueuePlaces;
-  const bool writes = std::exchange(wants_write_, false);
-  if (!std::exchange(wants_read_, false) && !writes) return;
   is_busy_ = true;
-  writes && !is_full ? Write() : Read();
-}
-
-// A dead waiter is noticed within four periods, and so within a term.
-Duration LockQueue::Period() const {
-  using std::chrono::milliseconds;
-  const auto waiters = static_cast<int64_t>(others_.size());
-  return std::max(std::min(milliseconds(1000 + 20 * waiters), waiter_.term / 5),
-                  milliseconds(5 * waiters));
-}
-
-bool LockQueue::MayRest() const {
-  return waiter_.ticket.has_value() && ahead_.value_or(0) >= kAwakeWaiters &&
-         DeadWaiters().empty() &&
-         (!head_changed_.has_value() ||
-          WaiterElapsed(*head_changed_, runtime_->clock().Now()) > 3 * Period());
-}
-
-void LockQueue::Tick() {
-  write_timer_ = 0;
-  (MayRest() && --resting_ticks_ > 0 ? wants_read_ : wants_write_) = true;
-  Advance();
-}
-
-// The read bypasses the cache, because a lease would delay the next write of the queue.
-void LockQueue::Read() {
-  Handles::ClientOf(table_).Execute(
-      client::GetRequest(table_.name(), *key_.item(), {}),
-      [self = shared_from_this(),
-       sent = runtime_->clock().Now()](const data::v1::Response& response) {
-        const absl::StatusOr<ReadResult> read = client::ReadResultOf(response);
-        read.ok() ? self->Take(read->item, sent) : self->Take(read.status(), sent);
-      });
-}
-
-std::vector<uint64_t> LockQueue::DeadWaiters() const {
-  std::vector<uint64_t> dead;
-  for (const auto& [id, seen] : others_) {
-    if (seen.is_dead) dead.push_back(id);
-  }
-  return dead;
-}
-
-// Returns the clause that removes these waiters, and adds its placeholders to `names`.
-std::string LockQueue::Removals(const std::vector<uint64_t>& ids, Names& names) {
-  std::string clause;
-  for (size_t i = 0; i < std::min(ids.size(), kRemovalsMax); ++i) {
-    absl::StrAppend(&clause, i == 0 ? "REMOVE " : ", ", "#t", i, ", #w", i);
-    names.emplace_back(absl::StrCat("#t", i), absl::StrCat(kTicketPrefix, ids[i]));
-    names.emplace_back(absl::StrCat("#w", i), absl::StrCat(kWaiterPrefix, ids[i]));
-  }
-  return clause;
-}
-
-void LockQueue::Write() {
-  may_be_listed_ = true;
-  WaiterRecord record{waiter_.client, since_ms_, runtime_->clock().WallMicros() / 1000,
-                      static_cast<uint32_t>(Period() / std::chrono::milliseconds(1))};
-  resting_ticks_ = MayRest() ? kRestingPeriods : 0;
-  if (resting_ticks_ > 0)
-    record.awake_period_ms = std::exchange(record.period_ms, record.period_ms * kRestingPeriods);
-  WriteOptions options{.names = {{"#ticket", absl::StrCat(kTicketPrefix, waiter_.id)},
-                                 {"#waiter", absl::StrCat(kWaiterPrefix, waiter_.id)}},
-                       .return_values = ReturnValues::kAllNew};
-  const std::vector<uint64_t> dead = DeadWaiters();
-  std::string update = Removals(dead, options.names) + " SET #waiter = :record, #ticket = ";
-  Attributes values;
-  if (waiter_.ticket.has_value()) {
-    // A queue that was deleted and created again has not issued this ticket.
-    options.condition = "tickets > :ticket";
-    update += ":ticket";
-    values = {{":record", record}, {":ticket", *waiter_.ticket}};
-  } else {
-    options.condition = "attribute_not_exists(tickets) OR tickets < :end";
-    update += "if_not_exists(tickets, :zero) ADD tickets :one";
-    const uint64_t end = tickets_ + kQueuePlaces - (others_.size() - dead.size());
-    values = {{":record", record}, {":end", end}, {":zero", 0}, {":one", 1}};
-  }
-  table_.UpdateAsync(key_, update, values, std::move(options))
-      .OnReady([self = shared_from_this(),
-                sent = runtime_->clock().Now()](const TableHandle::Written& written) {
-        if (written.ok()) return self->Take(written->item, sent);
-        if (KindOf(written.status()) != ErrorKind::kConditionFailed)
-          return self->Take(written.status(), sent);
-        self->waiter_.ticket.reset();
-        self->Read();
-      });
-}
-
-void LockQueue::Depart() {
-  if (!std::exchange(may_be_listed_, false)) return;
-  std::vector<uint64_t> leaving = DeadWaiters();
-  leaving.insert(leaving.begin(), waiter_.id);
-  WriteOptions options{.condition = "attribute_exists(tickets)",
-                       .return_values = ReturnValues::kAllNew};
-  const std::string update = Removals(leaving, options.names);
-  table_.UpdateAsync(key_, update, {}, std::move(options))
-      .OnReady([self = shared_from_this(), leaving,
-                keeps_open = std::move(keeps_open_)](const TableHandle::Written& written) {
-        if (!written.ok()) return;
-        const auto is_dead = [&](uint64_t id) { return std::ranges::count(leaving, id) > 0; };
-        WakeSuccessor(self->table_, self->key_, written->item, is_dead, keeps_open);
-      });
-}
-
-void LockQueue::Take(const absl::StatusOr<Item>& queue, const Instant& sent) {
+  if (has_joined_ && is_informed_ && StartWrite()) return;
+  if (std::exchange(wants_read_, false)) return Read();
   is_busy_ = false;
-  if (on_change_ == nullptr) return Depart();
-  // The others could not write during an outage either.
-  if (!queue.ok() || WaiterElapsed(sent, runtime_->clock().Now()) > 2 * Period()) others_.clear();
-  ahead_ = queue.ok() ? NoteWaiters(*queue, sent) : 0;
-  WatchBell(waiter_.ticket.has_value() && *ahead_ > 0);
-  if (has_joined_ && write_timer_ == 0) {
-    // Those that wait outside a full queue must not all try at the same moment.
-    const Duration pause = waiter_.ticket.has_value()
-                               ? Period()
-                               : Period() * static_cast<int64_t>(1 + waiter_.id % 16) / 16;
-    write_timer_ =
-        runtime_->executor().PostAfter(pause, [self = shared_from_this()] { self->Tick(); });
+}
+
+bool LockQueue::IsInLine() const {
+  return seen_.has_value() && waiter_.ticket >= seen_->first_ticket &&
+         waiter_.ticket < seen_->next_ticket;
+}
+
+bool LockQueue::IsDue(const std::optional<Renewal>& renewal) const {
+  return !renewal.has_value() ||
+         HolderElapsed(renewal->due_from, runtime_->clock().Now()) >= renewal->period;
+}
+
+void LockQueue::Read() {
+  const bool with_shared_queue = std::exchange(reads_shared_queue_, false);
+  line_.Read(0, 0, with_shared_queue)
+      .OnReady([self = shared_from_this(), sent = runtime_->clock().Now(),
+                with_shared_queue](const absl::StatusOr<LockLine::View>& view) {
+        if (view.ok() && self->on_change_) self->TakeView(*view, sent, with_shared_queue);
+        self->EndStep(view.status(), /*reads_again=*/false);
+      });
+}
+
+void LockQueue::TakeView(const LockLine::View& view, const Instant& sent, bool has_shared_queue) {
+  const Instant now = runtime_->clock().Now();
+  // The first waiter could not write during an outage either, or may share this process's pause.
+  const bool has_gap = !answered_.has_value() || HolderElapsed(*answered_, now) > 3 * kLinePeriod;
+  const bool is_stalled = !has_gap && seen_.has_value() && view.line.has_value() &&
+                          seen_->beats == view.line->beats &&
+                          seen_->renewed_ms == view.line->renewed_ms;
+  if (!is_stalled) changed_ = now;
+  stalled_for_ = is_stalled ? WaiterElapsed(changed_, sent) : Duration(0);
+  answered_ = now;
+  seen_ = view.line;
+  is_informed_ = true;
+  if (has_shared_queue) {
+    const std::vector<QueuedWaiter> waiters = WaitersIn(view.shared_queue);
+    shared_waiters_ = waiters.size();
+    older_clients_ahead_ =
+        MUTANT("queue-ignores-older-clients") ? 0 : OlderClientsAhead(waiters, line_.now_ms());
   }
-  // A response to Look says nothing about the place that Join has asked for since.
-  if (wants_write_ && !waiter_.ticket.has_value()) ahead_.reset();
-  Advance();
+  if (!has_joined_) {
+    ahead_ = (seen_ ? seen_->next_ticket - seen_->first_ticket : 0) + older_clients_ahead_;
+  } else if (!place_.has_value() || !IsInLine()) {
+    return;
+  } else if (!IsFirst()) {
+    ahead_ = *waiter_.ticket - seen_->first_ticket;
+  } else if (has_shared_queue) {
+    ahead_ = older_clients_ahead_;
+  } else {
+    wants_read_ = reads_shared_queue_ = true;
+  }
+  if (MUTANT("queue-is-ignored")) ahead_ = 0;
+  WatchBell(has_joined_ && ahead_ > 0U);
   on_change_();
 }
 
-// Returns the number of live waiters that are ahead.
-size_t LockQueue::NoteWaiters(const Item& queue, const Instant& sent) {
-  tickets_ = Get<uint64_t>(queue, "tickets").value_or(0);
-  const std::vector<QueuedWaiter> waiters = WaitersIn(queue);
-  const auto own = std::ranges::find(waiters, waiter_.id, &QueuedWaiter::id);
-  if (own != waiters.end()) waiter_.ticket = own->ticket;
-  const bool has_new_head = NoteHead(waiters);
-  if (resting_ticks_ > 0 && (has_new_head || own == waiters.end())) wants_write_ = true;
-  const std::map<uint64_t, Sighting> before = std::exchange(others_, {});
-  const uint64_t own_ticket = waiter_.ticket.value_or(UINT64_MAX);
-  size_t ahead = 0;
-  for (const QueuedWaiter& other : waiters) {
-    if (other.id == waiter_.id) continue;
-    const auto known = before.find(other.id);
-    Sighting seen{other.record.renewed_ms, runtime_->clock().Now()};
-    if (known != before.end() && known->second.renewed_ms == seen.renewed_ms) {
-      seen = known->second;
-      if (has_new_head && !seen.stirred.has_value()) seen.stirred = runtime_->clock().Now();
-    }
-    // A live waiter does not rest near the front, so this one has missed a change.
-    if (ahead < kAwakeWaiters / 2 && !seen.stirred.has_value() && other.ticket < own_ticket)
-      seen.stirred = runtime_->clock().Now();
-    const auto is_late = [&sent](const std::optional<Instant>& since,
-                                 std::optional<uint32_t> period_ms) {
-      return since.has_value() && period_ms.has_value() &&
-             WaiterElapsed(*since, sent) > std::chrono::milliseconds(*period_ms) * 5 / 2;
-    };
-    seen.is_dead = (is_late(seen.first_seen, other.record.period_ms) ||
-                    is_late(seen.stirred, other.record.awake_period_ms)) &&
-                   !MUTANT("queue-keeps-dead");
-    others_[other.id] = seen;
-    if (!seen.is_dead && other.ticket < own_ticket) ++ahead;
+// Starts the most urgent write. Returns false if none is needed.
+bool LockQueue::StartWrite() {
+  const bool beats = std::exchange(wants_beat_, false) && IsFirst();
+  if (!waiter_.ticket.has_value()) {
+    IssueTicket();
+  } else if (!IsInLine()) {
+    Readmit();
+  } else if (beats) {
+    Await(line_.Beat(*waiter_.ticket), /*reads_again=*/true);
+  } else if (IsDue(place_) || place_->beats < seen_->cutoff.value_or(0) ||
+             (stalled_for_ >= kAnsweredStall && place_->beats != seen_->beats &&
+              !MUTANT("queue-stall-is-unanswered"))) {
+    WritePlace();
+  } else if (stalled_for_ >= kFatalStall && !IsFirst() && !MUTANT("queue-keeps-dead")) {
+    CutOff();
+  } else if (WantsSharedQueue() && IsDue(shared_record_)) {
+    RenewInSharedQueue();
+  } else {
+    return false;
   }
-  return MUTANT("queue-is-ignored") ? 0 : ahead;
+  return true;
 }
 
-// Returns true if the head has changed.
-bool LockQueue::NoteHead(const std::vector<QueuedWaiter>& waiters) {
-  const uint64_t head = waiters.empty() ? 0 : waiters.front().id;
-  if (std::exchange(head_, head).value_or(head) == head) return false;
-  head_changed_ = runtime_->clock().Now();
-  return true;
+void LockQueue::IssueTicket() {
+  line_.IssueTicket().OnReady([self = shared_from_this()](const absl::StatusOr<LineRecord>& line) {
+    if (line.ok()) {
+      self->waiter_.ticket = line->next_ticket - 1;
+      self->seen_ = *line;
+      self->answered_.reset();
+      self->stalled_for_ = Duration(0);
+    }
+    self->EndStep(line.status(), /*reads_again=*/false);
+  });
+}
+
+WaiterRecord LockQueue::RecordFor(Duration period) const {
+  return {waiter_.client, since_ms_, line_.now_ms(),
+          static_cast<uint32_t>(period / std::chrono::milliseconds(1))};
+}
+
+// The turn may have passed a new place before it was written, so the line is read again.
+void LockQueue::WritePlace() {
+  const std::chrono::seconds period(std::clamp(seen_->next_ticket - seen_->first_ticket,
+                                               kPlacePeriodSecondsMin, kPlacePeriodSecondsMax));
+  const Renewal renewal{runtime_->clock().Now(), period, seen_->beats};
+  line_.WritePlace({*waiter_.ticket, waiter_.id, claim_, renewal.beats, RecordFor(period)})
+      .OnReady([self = shared_from_this(), renewal](const TableHandle::Written& written) {
+        const bool is_new = !self->place_.has_value();
+        if (written.ok()) self->place_ = renewal;
+        self->reads_shared_queue_ |= is_new;
+        self->EndStep(written.status(), /*reads_again=*/is_new);
+      });
+}
+
+// The place of a waiter that was passed may have been removed, so it is written again afterwards.
+void LockQueue::Readmit() {
+  const uint64_t ticket = *waiter_.ticket;
+  place_.reset();
+  if (!seen_.has_value() || (ticket + kReadmittedTicketsMax >= seen_->first_ticket &&
+                             ticket < seen_->next_ticket + kReadmittedTicketsMax)) {
+    return Await(line_.Readmit(seen_, ticket), /*reads_again=*/true);
+  }
+  waiter_.ticket.reset();
+  line_.RemovePlace(ticket, claim_)
+      .OnReady([self = shared_from_this()](const absl::Status& status) {
+        self->EndStep(status, /*reads_again=*/false);
+      });
+}
+
+// Other waiters try the same, and the one whose write applies passes the turn.
+void LockQueue::CutOff() {
+  line_.CutOff(*seen_).OnReady([self = shared_from_this(),
+                                first = seen_->first_ticket](const TableHandle::Written& written) {
+    if (!written.ok()) return self->EndStep(written.status(), /*reads_again=*/true);
+    self->line_.PassTurn(first, std::nullopt).OnReady([self](const absl::Status& status) {
+      self->EndStep(status, /*reads_again=*/true);
+    });
+  });
+}
+
+bool LockQueue::WantsSharedQueue() const {
+  if (shared_record_.has_value() || (IsFirst() && older_clients_ahead_ > 0)) return true;
+  return !HasFeature(runtime_->router().map().cluster_version(), feature::kLockLines) &&
+         shared_waiters_ < kSharedQueuePlaces;
+}
+
+// Each write logs the whole shared queue, so the period grows with it, as that of older clients.
+void LockQueue::RenewInSharedQueue() {
+  const Duration period = kLinePeriod + std::chrono::milliseconds(20 * shared_waiters_);
+  shared_record_ = Renewal{runtime_->clock().Now(), period};
+  reads_shared_queue_ = true;
+  Await(JoinSharedQueue(line_, waiter_.id, RecordFor(period + kLinePeriod)), /*reads_again=*/true);
+}
+
+void LockQueue::Await(LockLine::Written write, bool reads_again) {
+  write.OnReady([self = shared_from_this(), reads_again](const TableHandle::Written& written) {
+    self->EndStep(written.status(), reads_again);
+  });
+}
+
+// After a failure, the next tick or ring tries again.
+void LockQueue::EndStep(const absl::Status& status, bool reads_again) {
+  is_busy_ = false;
+  const bool is_outdated = KindOf(status) == ErrorKind::kConditionFailed;
+  if (!status.ok() && !is_outdated) {
+    is_informed_ = false;
+    answered_.reset();
+    ahead_ = 0;
+    if (on_change_) on_change_();
+  } else if (reads_again || is_outdated) {
+    is_informed_ = false;
+    wants_read_ = true;
+  }
+  Advance();
+}
+
+// A waiter that is not first may get the turn until its place is gone, and so looks afterwards.
+void LockQueue::Depart() {
+  if (!std::exchange(has_joined_, false)) return;
+  const auto done = [keeps_open = std::move(keeps_open_)](const absl::Status&) {};
+  if (shared_record_.has_value()) LeaveSharedQueue(line_, waiter_.id).OnReady(done);
+  if (!waiter_.ticket.has_value()) return;
+  const auto pass_turn = [line = line_, ticket = *waiter_.ticket, claim = claim_, done] {
+    line.PassTurn(ticket, claim).OnReady(done);
+  };
+  const bool is_first = IsFirst();
+  if (is_first) pass_turn();
+  line_.RemovePlace(*waiter_.ticket, claim_)
+      .OnReady([pass_turn, is_first](const absl::Status& removed) {
+        if (removed.ok() && !is_first) pass_turn();
+      });
 }
 
 // The first value of the bell counts as a ring, because one may have come before the watch.
 void LockQueue::WatchBell(bool wanted) {
   if (std::exchange(watches_bell_, wanted) == wanted) return;
-  if (!wanted) return runtime_->reads().Remove(bell_key_, listener_);
+  if (!wanted) return runtime_->reads().Remove(bell_key_, claim_);
   runtime_->reads().Follow(
-      bell_key_, listener_,
+      bell_key_, claim_,
       [this, heard = std::shared_ptr<const Snapshot>()](
           const absl::StatusOr<WatchedResult>& bell) mutable {
-        if (bell.ok() && std::exchange(heard, bell->snapshot) != bell->snapshot) Look();
+        if (!bell.ok() || std::exchange(heard, bell->snapshot) == bell->snapshot) return;
+        // A response that comes at once could end this watch, which a receiver must not do.
+        runtime_->executor().Post([self = shared_from_this()] { self->Look(); });
       });
 }
 

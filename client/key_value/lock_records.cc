@@ -12,6 +12,14 @@ namespace ringleader::key_value {
 
 Attributes LockKey(absl::string_view name) { return {{"name", name}}; }
 
+Attributes LockLineKey(absl::string_view name) {
+  return LockKey(absl::StrCat(kLockLinePrefix, name));
+}
+
+Attributes LockPlaceKey(absl::string_view name, uint64_t ticket) {
+  return LockKey(absl::StrCat(kLockPlacePrefix, ticket % kLockPlaces, ":", name));
+}
+
 Attributes LockQueueKey(absl::string_view name) {
   return LockKey(absl::StrCat(kLockQueuePrefix, name));
 }
@@ -36,7 +44,8 @@ std::vector<QueuedWaiter> WaitersIn(const Item& queue) {
 
 absl::Status CheckLockName(absl::string_view name) {
   if (name.empty()) return MakeError(ErrorKind::kValidation, "the name is empty");
-  for (const absl::string_view prefix : {kLockQueuePrefix, kLockBellPrefix}) {
+  for (const absl::string_view prefix :
+       {kLockLinePrefix, kLockPlacePrefix, kLockQueuePrefix, kLockBellPrefix}) {
     if (absl::StartsWith(name, prefix)) {
       return MakeError(ErrorKind::kValidation, absl::StrCat("names that start with ", prefix,
                                                             " are reserved; choose another"));

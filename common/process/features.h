@@ -27,9 +27,14 @@ constexpr bool HasFeature(uint32_t cluster_version, const Feature& needed) {
 absl::Status RequireFeature(uint32_t cluster_version, const Feature& needed,
                             absl::string_view subjects);
 
-// Cluster version 13 has no feature of its own yet.
-namespace feature {}
+namespace feature {
 
+// The waiters of a lock are only in its line, which the tools of 0.12 do not show.
+inline constexpr Feature kLockLines{13};
+// List validates the scan of a hashed bucket. A server of 0.12 takes its page token for a key.
+inline constexpr Feature kScanStamps{13};
+
+}  // namespace feature
 }  // namespace ringleader
 
 #endif  // RINGLEADER_COMMON_PROCESS_FEATURES_H_

@@ -6,10 +6,12 @@ import { reporting } from "./forms.js";
 import { ifAllowed, keepFresh } from "./page.js";
 import { decodeBytes, storedText } from "./text.js";
 
-/** @typedef {import("./items.js").Item} Item @typedef {{name: string, record: Item, waiters: Item[]}} Lock */
+/** @typedef {import("./items.js").Item} Item */
+/** @typedef {{name: string, record: Item, waiters: Item[], places: Item[]}} Lock */
 
 const DEFAULT_TABLE = "ringleader-locks";
 const QUEUE_PREFIX = "ringleader:queue:";
+const PLACE_PREFIX = /^ringleader:place:\d+:/;
 const REFRESH_MS = 3000;
 const REFRESH_MS_PER_ITEM = 2; // A scan also passes the free locks, so a large table is read less often.
 const ROWS_MAX = 500;
@@ -34,15 +36,27 @@ async function checkTable(TableName) {
   isChecked = true;
 }
 
-/** A dead waiter stays in the queue's item until another waiter removes it. @param {Item} waiter */
+/** A dead waiter stays in the queue until another waiter removes it. @param {Item} waiter */
 const isAlive = ({ renewed_ms: renewed, period_ms: period }) =>
   Number(renewed?.N) + MISSED_RENEWALS_MAX * Number(period?.N) > serverTimeMs();
 
-/** Returns the live waiters of a queue's item in their order. @param {Item} queue */
+/** Returns the live waiters of release 0.12 in their order. Later ones also have a place. @param {Item} queue */
 function waitersOf(queue) {
   const ticket = (/** @type {string} */ name) => Number(queue[name.replace("waiter:", "ticket:")]?.N);
   return Object.keys(queue).filter((name) => name.startsWith("waiter:"))
-    .sort((a, b) => ticket(a) - ticket(b)).map((name) => queue[name].M ?? {}).filter(isAlive);
+    .sort((a, b) => ticket(a) - ticket(b)).map((name) => queue[name].M ?? {})
+    .filter((waiter) => isAlive(waiter) && !waiter.has_place);
+}
+
+/** Adds the live places of a lock to its older waiters. @param {Item[]} older @param {Item[]} places */
+function mergedWaiters(older, places) {
+  const newer = places.sort((a, b) => Number(a.ticket.N) - Number(b.ticket.N))
+    .map((place) => place.waiter?.M ?? {}).filter(isAlive);
+  const merged = [];
+  while (older.length > 0 && newer.length > 0) {
+    merged.push(...(Number(older[0].since_ms?.N) < Number(newer[0].since_ms?.N) ? older : newer).splice(0, 1));
+  }
+  return [...merged, ...older, ...newer];
 }
 
 /** Returns the locks that have a holder or a waiter. @param {string} TableName */
@@ -56,19 +70,22 @@ async function readLocks(TableName) {
     /** @type {{Items: Item[], ScannedCount: number, LastEvaluatedKey?: Item}} */
     const page = await dynamodb("Scan", {
       TableName, ExclusiveStartKey, ConsistentRead: true,
-      FilterExpression: "attribute_exists(holder) OR attribute_exists(tickets)",
+      FilterExpression: "attribute_exists(holder) OR attribute_exists(tickets) OR attribute_exists(ticket)",
     });
     for (const item of page.Items) {
       const key = item.name?.S ?? "";
-      const name = key.startsWith(QUEUE_PREFIX) ? key.slice(QUEUE_PREFIX.length) : key;
-      const lock = locks.get(name) ?? { name, record: {}, waiters: [] };
-      Object.assign(lock, name === key ? { record: item } : { waiters: waitersOf(item) });
-      if (lock.record.holder || lock.waiters.length > 0) locks.set(name, lock);
+      const name = key.startsWith(QUEUE_PREFIX) ? key.slice(QUEUE_PREFIX.length) : key.replace(PLACE_PREFIX, "");
+      const lock = locks.get(name) ?? { name, record: {}, waiters: [], places: [] };
+      locks.set(name, lock);
+      if (PLACE_PREFIX.test(key)) lock.places.push(item);
+      else Object.assign(lock, name === key ? { record: item } : { waiters: waitersOf(item) });
     }
     scanned += page.ScannedCount;
     ExclusiveStartKey = page.LastEvaluatedKey;
   } while (ExclusiveStartKey);
-  return { locks: [...locks.values()].sort((a, b) => (a.name < b.name ? -1 : 1)), scanned };
+  for (const lock of locks.values()) lock.waiters = mergedWaiters(lock.waiters, lock.places);
+  const used = [...locks.values()].filter((lock) => lock.record.holder || lock.waiters.length > 0);
+  return { locks: used.sort((a, b) => (a.name < b.name ? -1 : 1)), scanned };
 }
 
 /** Uses the words of `ringctl locks list`. @param {Lock} lock */
