@@ -124,6 +124,7 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
     if (done_ == nullptr) return;
     if (is_late_ && !last_key_.empty()) {
       result_.mutable_page()->set_last_evaluated_key(std::move(last_key_));
+      stamps_ = stamps_before_last_key_;  // the next page visits the later partitions again
       return Succeed();
     }
     if (wave_.empty()) SendWave();
@@ -171,6 +172,9 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
     if (limit_left_ > 0 && !is_limit_reached) {
       limit_left_ -= static_cast<uint32_t>(page.scanned_count());
     }
+    has_stamps_ &= page.has_position();
+    if (page.scanned_count() > 0) stamps_before_last_key_ = stamps_;
+    stamps_ += page.position().series();
     if (!page.last_evaluated_key().empty()) {  // the partition has more: the page ends here
       total.set_last_evaluated_key(std::move(*page.mutable_last_evaluated_key()));
       return Succeed();
@@ -193,7 +197,10 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
     std::exchange(done_, nullptr)(std::move(response));
   }
 
-  void Succeed() { Finish(std::move(result_)); }
+  void Succeed() {
+    if (has_stamps_) result_.mutable_page()->mutable_position()->set_series(stamps_);
+    Finish(std::move(result_));
+  }
 
   void Fail(data::v1::Error error, absl::string_view message) {
     data::v1::Response response;
@@ -211,6 +218,10 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
   uint64_t sampled_ = 0;  // the partitions that were read in full
   bool repeats_ = false;  // the next wave asks one partition again, with a lower limit
   std::string last_key_;  // of the last item that was scanned; empty: unknown
+  // The sum of the partitions' stamps (Request.validated_later), if all steps have had one.
+  bool has_stamps_ = true;
+  uint64_t stamps_ = 0;
+  uint64_t stamps_before_last_key_ = 0;
   TimerId timer_ = 0;
   bool is_late_ = false;
   Duration deadline_{0};

@@ -318,6 +318,24 @@ absl::StatusOr<data::v1::Response> ReadChangedItems(const data::v1::ChangePositi
   return response;
 }
 
+// Only the page that reaches the end of the partition has the stamp, so that a scan counts it once.
+absl::StatusOr<data::v1::Response> ScanWithStamp(const PageRequest& page, const TableInfo& table,
+                                                 Store& store, RecentKeys& recent) {
+  ASSIGN_OR_RETURN(data::v1::Response response, ReadPage(page, table, /*fill_cache=*/false, store));
+  data::v1::ChangePosition& position = *response.mutable_page()->mutable_position();
+  if (!response.page().last_evaluated_key().empty()) return response;
+  const auto passes_filter = [&](absl::string_view key) {
+    absl::StatusOr<model::DecodedKey> decoded = model::DecodeItemKey(key);
+    if (!decoded.ok() || !page.filter.has_value() || decoded->sort.has_value()) return true;
+    Item item;
+    item.Set(table.schema.key.partition.name, std::move(decoded->partition));
+    return page.filter->Holds(&item);
+  };
+  position.set_series(recent.StampOfTable(model::TableRange(table.schema.id, {}).start,
+                                          store.state().applied.last.index, passes_filter));
+  return response;
+}
+
 absl::StatusOr<data::v1::Response> ReadItem(const data::v1::Get& get, const TableInfo& table,
                                             const model::TokenRange& range, Store& store,
                                             bool wants_time) {
@@ -438,6 +456,9 @@ absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const 
   if (!prepared.ok()) return StatusResponse(prepared);
   if (recent != nullptr && AsksForChanges(request, page))
     return ReadChangedItems(request.query().since(), page, table, store, *recent);
+  if (recent != nullptr && request.has_scan() && request.validated_later() &&
+      !page.index.has_value())
+    return ScanWithStamp(page, table, store, *recent);
   // A scan would only push out what is read again.
   return ReadPage(page, table, request.has_query(), store);
 }

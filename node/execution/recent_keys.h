@@ -5,6 +5,9 @@
 // that no other replica or later process uses. A position of another series, or one that has left
 // the bounded memory, is unknown, and its client reads everything again.
 //
+// It follows a whole table in the same way, for the stamps of its scans. That series ends when one
+// of its writes leaves the memory.
+//
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_EXECUTION_RECENT_KEYS_H_
 #define RINGLEADER_NODE_EXECUTION_RECENT_KEYS_H_
@@ -15,6 +18,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
 #include "common/env/clock.h"
 #include "ringleader/data/v1/data.pb.h"
@@ -44,6 +48,10 @@ class RecentKeys {
   data::v1::ChangePosition Follow(absl::string_view key, uint64_t applied);
   // Returns the writes after `since`, among those of other collections, if they are known.
   std::optional<Writes> After(absl::string_view key, const data::v1::ChangePosition& since) const;
+  // Follows the table of `key`, and returns its stamp. Two stamps are equal only if no key that
+  // `counts` has been written between them.
+  uint64_t StampOfTable(absl::string_view key, uint64_t applied,
+                        absl::FunctionRef<bool(absl::string_view)> counts);
 
  private:
   struct Collection {
@@ -55,7 +63,7 @@ class RecentKeys {
   void Add(absl::string_view key, uint64_t index);
 
   const Clock& clock_;
-  std::map<std::string, Collection, std::less<>> collections_;  // by table and token
+  std::map<std::string, Collection, std::less<>> collections_;  // by table and token, or table
   std::deque<Write> writes_;
   uint64_t bytes_ = 0;
   uint64_t last_series_ = 0;
