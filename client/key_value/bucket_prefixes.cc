@@ -6,6 +6,7 @@
 #include "client/errors.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/handles.h"
+#include "client/key_value/stamped_scan.h"
 #include "common/probes/mutants.h"
 #include "model/item_codec.h"
 
@@ -21,22 +22,15 @@ constexpr int kWholeReadsMax = 4;
 // Writes that are faster than the reader would keep it from ever reaching the newest change.
 constexpr int kPagesOfChangesMax = 256;
 
-absl::Status CheckEntriesBytes(uint64_t bytes) {
-  if (bytes <= kEntriesBytesMax) return absl::OkStatus();
-  return InvalidForBucket(
-      "the entries exceed 256 MiB; read a longer prefix, or list the keys and get each");
-}
-
 absl::Status CheckPrefix(const BucketHandle& bucket, absl::string_view prefix) {
   return prefix.empty() ? absl::OkStatus() : CheckBucketKey(bucket, prefix, "prefix");
 }
 
 // The read does not test the expiry, so that it stays the same and can be cached.
-absl::StatusOr<QueryOptions> ReadOfPrefix(const BucketHandle& bucket, absl::string_view prefix) {
-  RETURN_IF_ERROR(CheckPrefix(bucket, prefix));
+QueryOptions ReadOfValidPrefix(bool is_ordered, absl::string_view prefix) {
   QueryOptions read;
-  std::string& test = bucket.is_ordered() ? read.key_condition : read.filter;
-  if (bucket.is_ordered()) {
+  std::string& test = is_ordered ? read.key_condition : read.filter;
+  if (is_ordered) {
     test = prefix.empty() ? "#bucket = :keys" : "#bucket = :keys AND ";
     read.names.emplace_back("#bucket", kBucketPartition);
     read.values.Set(":keys", AttributeValue::String(kBucketPartitionValue));
@@ -46,6 +40,11 @@ absl::StatusOr<QueryOptions> ReadOfPrefix(const BucketHandle& bucket, absl::stri
   read.names.emplace_back("#key", kBucketKey);
   read.values.Set(":prefix", AttributeValue::String(std::string(prefix)));
   return read;
+}
+
+absl::StatusOr<QueryOptions> ReadOfPrefix(const BucketHandle& bucket, absl::string_view prefix) {
+  RETURN_IF_ERROR(CheckPrefix(bucket, prefix));
+  return ReadOfValidPrefix(bucket.is_ordered(), prefix);
 }
 
 std::shared_ptr<PageCursor> CursorOf(const BucketHandle& bucket,
@@ -84,9 +83,16 @@ struct CollectedEntries {
   uint64_t bytes = 0;
 };
 
-// The first page of an ordered bucket may come from the cache.
+// The first page of an ordered bucket may come from the cache. Servers of release 0.12 can only
+// scan a hashed bucket, and the result says so.
 Future<absl::StatusOr<BucketEntries>> CollectEntries(BucketHandle bucket, std::string prefix,
                                                      const Clock& clock) {
+  if (!bucket.is_ordered()) {
+    auto scan = ScanOneState(bucket, prefix, {}, [](uint64_t, Duration) { return false; });
+    absl::StatusOr<ScannedPart> scanned = co_await scan;
+    if (scanned.ok()) co_return BucketEntries{std::move(scanned->values), true, {}};
+    if (!absl::IsUnimplemented(scanned.status())) co_return scanned.status();
+  }
   const std::shared_ptr<PageCursor> cursor = CursorOf(bucket, ReadOfPrefix(bucket, prefix));
   CollectedEntries collected;
   while (cursor->has_more()) {
@@ -118,7 +124,6 @@ Future<absl::StatusOr<BucketEntries>> JoinPages(
   if (!request.ok()) co_return InBucket(bucket, request.status());
   request->set_wants_time(true);
   data::v1::Query& query = *request->mutable_query();
-  query.set_consistency(data::v1::CONSISTENCY_LINEARIZABLE);
   query.mutable_since()->Clear();
   CollectedEntries collected;
   for (int reads = 0, changes = 0; reads <= kWholeReadsMax && changes <= kPagesOfChangesMax;) {
@@ -191,6 +196,14 @@ Future<absl::StatusOr<uint64_t>> DeleteKeysOf(BucketHandle bucket, ItemRange<Buc
   co_return deleted;
 }
 
+}  // namespace
+
+absl::Status CheckEntriesBytes(uint64_t bytes) {
+  if (bytes <= kEntriesBytesMax) return absl::OkStatus();
+  return InvalidForBucket(
+      "the entries exceed 256 MiB; read a longer prefix, or list the keys and get each");
+}
+
 absl::StatusOr<PrefixPage> PrefixPageOf(absl::StatusOr<QueryPage> read, const Clock& clock) {
   RETURN_IF_ERROR(read.status());
   PrefixPage page{.last_key = Get<std::string>(read->last_key, kBucketKey).value_or("")};
@@ -201,8 +214,6 @@ absl::StatusOr<PrefixPage> PrefixPageOf(absl::StatusOr<QueryPage> read, const Cl
   }
   return page;
 }
-
-}  // namespace
 
 void ReadPrefixPage(const BucketHandle& bucket, absl::string_view prefix, bool keys_only,
                     absl::string_view after, Callback<PrefixPage> done) {
@@ -234,8 +245,20 @@ absl::StatusOr<data::v1::Request> WatchedPrefix(const BucketHandle& bucket,
         "only an ordered bucket can watch a prefix, and this one is hashed; create another with "
         "the option `ordered`");
   }
-  ASSIGN_OR_RETURN(const QueryOptions query, ReadOfPrefix(bucket, prefix));
-  return client::QueryRequest(bucket.name(), query);
+  RETURN_IF_ERROR(CheckPrefix(bucket, prefix));
+  return PrefixQuery(bucket.name(), prefix);
+}
+
+absl::StatusOr<data::v1::Request> PrefixScan(const BucketHandle& bucket, absl::string_view prefix) {
+  ASSIGN_OR_RETURN(const QueryOptions read, ReadOfPrefix(bucket, prefix));
+  return client::ScanRequest(bucket.name(), read);
+}
+
+data::v1::Request PrefixQuery(absl::string_view bucket, absl::string_view prefix) {
+  data::v1::Request request =
+      client::QueryRequest(bucket, ReadOfValidPrefix(/*is_ordered=*/true, prefix));
+  request.mutable_query()->set_consistency(data::v1::CONSISTENCY_LINEARIZABLE);
+  return request;
 }
 
 }  // namespace key_value

@@ -4,8 +4,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
+#include "common/env/clock.h"
 #include "ringleader/bucket.h"
 #include "ringleader/data/v1/data.pb.h"
 
@@ -13,8 +15,14 @@ namespace ringleader::key_value {
 
 struct PrefixPage {
   BucketHandle::Pairs entries;
-  std::string last_key;  // empty on the last page
+  std::string last_key;                           // empty on the last page
+  std::optional<uint64_t> stamps = std::nullopt;  // see stamped_scan.h
 };
+
+// Leaves out the expired keys.
+absl::StatusOr<PrefixPage> PrefixPageOf(absl::StatusOr<QueryPage> read, const Clock& clock);
+// Fails if one call may not return entries of this size.
+absl::Status CheckEntriesBytes(uint64_t bytes);
 
 // Reads the page that follows the key `after`, or the first one if that is empty.
 void ReadPrefixPage(const BucketHandle& bucket, absl::string_view prefix, bool keys_only,
@@ -25,7 +33,11 @@ void ReadPrefixPage(const BucketHandle& bucket, absl::string_view prefix, bool k
 Future<absl::StatusOr<BucketEntries>> ReadWholePrefix(
     BucketHandle bucket, std::string prefix, std::function<absl::Status(uint64_t bytes)> may_hold);
 
-// Returns the query that a watch of the prefix follows.
+// Returns the scan of a prefix of a hashed bucket.
+absl::StatusOr<data::v1::Request> PrefixScan(const BucketHandle& bucket, absl::string_view prefix);
+// Returns the query of a valid prefix of an ordered bucket.
+data::v1::Request PrefixQuery(absl::string_view bucket, absl::string_view prefix);
+// Returns that query, or the reason for which the prefix cannot be watched.
 absl::StatusOr<data::v1::Request> WatchedPrefix(const BucketHandle& bucket,
                                                 absl::string_view prefix);
 

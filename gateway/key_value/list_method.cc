@@ -1,10 +1,14 @@
-// The method List. With values, all pages of an ordered bucket's prefix are one state.
+// The method List. With values, all pages of a prefix are one state.
 //
-// The first page of a large prefix reads that state whole, and ListedStates holds it. A page token
-// also has a digest of the entries so far. Any server can therefore continue from a newer state
-// that begins with the same entries.
+// In an ordered bucket, the first page of a large prefix reads that state whole, and ListedStates
+// holds it. A page token also has a digest of the entries so far. Any server can therefore continue
+// from a newer state that begins with the same entries.
+//
+// A hashed bucket may take minutes to scan, so its page token holds the scan's whole progress, and
+// the last page validates all of them (stamped_scan.h).
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,8 +16,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/bucket_prefixes.h"
+#include "client/key_value/stamped_scan.h"
+#include "common/process/features.h"
 #include "gateway/key_value/methods.h"
 #include "gateway/workers/buffer_limits.h"
 #include "model/token.h"
@@ -28,6 +35,10 @@ constexpr uint64_t kBesideListedEntryBytes = 16;
 constexpr Duration kListedStateLife = std::chrono::seconds(60);
 // It follows the last key, so that a server of release 0.12 continues after that key too.
 constexpr absl::string_view kListedStateMark = "\x01state:";
+// It begins the token of a hashed bucket. The token of release 0.12 is only a key.
+constexpr absl::string_view kScanMark = "\x01scan:";
+// The packages give up an attempt after 3 s.
+constexpr Duration kScannedPageTime = std::chrono::seconds(1);
 
 // Bounds the states that are held, and again those that are being read.
 uint64_t ListedBytesMax() { return BufferLimit(256 << 20, 32 << 20); }
@@ -126,8 +137,51 @@ void ContinueListedState(const CallPointer& call, const BucketHandle& bucket,
   ReplyFromState(call, state, position);
 }
 
+std::string TokenOfScan(const key_value::ScanProgress& scan) {
+  return absl::StrCat(kScanMark, scan.passes, ":", scan.expected, ":", scan.stamps, ":",
+                      scan.has_returned_entries ? 1 : 0, ":", scan.last_key);
+}
+
+std::optional<key_value::ScanProgress> ScanOfToken(absl::string_view token) {
+  key_value::ScanProgress scan;
+  if (token.empty()) return scan;
+  if (!absl::ConsumePrefix(&token, kScanMark)) return std::nullopt;
+  const std::vector<absl::string_view> parts = absl::StrSplit(token, absl::MaxSplits(':', 4));
+  if (parts.size() != 5 || !absl::SimpleAtoi(parts[0], &scan.passes) ||
+      !absl::SimpleAtoi(parts[1], &scan.expected) || !absl::SimpleAtoi(parts[2], &scan.stamps))
+    return std::nullopt;
+  scan.has_returned_entries = parts[3] != "0";
+  scan.last_key = std::string(parts[4]);
+  return scan;
+}
+
+void ContinueScan(const CallPointer& call, const BucketHandle& bucket, const std::string& prefix,
+                  key_value::ScanProgress progress) {
+  const auto is_enough = [call](uint64_t bytes, Duration elapsed) {
+    return bytes >= kListedPageBytes / 2 || elapsed >= kScannedPageTime || call->has_ended();
+  };
+  key_value::ScanOneState(bucket, prefix, std::move(progress), is_enough)
+      .OnReady([call](absl::StatusOr<key_value::ScannedPart> part) {
+        if (!part.ok()) return call->Finish(part.status());
+        kv::v1::ListResponse response;
+        for (auto& [key, value] : part->values) {
+          kv::v1::Entry& entry = *response.add_entries();
+          entry.set_key(key);
+          entry.set_value(std::move(value));
+        }
+        if (part->rest.has_value()) response.set_next_page_token(TokenOfScan(*part->rest));
+        call->Reply(response);
+      });
+}
+
 void ListInBucket(const CallPointer& call, const kv::v1::ListRequest& request,
                   const BucketHandle& bucket) {
+  if (!bucket.is_ordered() && !request.keys_only() &&
+      (HasFeature(call->runtime().router().map().cluster_version(), feature::kScanStamps) ||
+       !request.page_token().empty())) {
+    if (std::optional<key_value::ScanProgress> scan = ScanOfToken(request.page_token()))
+      return ContinueScan(call, bucket, request.prefix(), *std::move(scan));
+  }
   const ListPosition position = ListPosition::Of(request.page_token());
   const bool is_one_state = bucket.is_ordered() && !request.keys_only();
   if (is_one_state && position.state != 0)

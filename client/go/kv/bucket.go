@@ -224,7 +224,7 @@ func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[string, erro
 	}
 }
 
-// Entries returns the keys of a prefix with their values. In an ordered bucket, they are one state.
+// Entries returns the keys of a prefix with their values, as one state. That may fail in a busy hashed bucket.
 func (b *Bucket) Entries(ctx context.Context, prefix string) (map[string][]byte, error) {
 	found := map[string][]byte{}
 	if kept := b.client.cache.read(ctx, cachedList, b.name, prefix); kept != nil {

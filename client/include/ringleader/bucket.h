@@ -51,7 +51,8 @@ RINGLEADER_ITEM(BucketKey, key);
 // The keys that start with a prefix.
 struct BucketEntries {
   std::map<std::string, std::string> values;  // by whole key
-  // The values are one state of the bucket. Otherwise each was current at some time in the call.
+  // The values are one state of the bucket. It is false only for a hashed bucket on servers of
+  // release 0.12, where each value was current at some time in the call.
   bool is_snapshot = false;
   // Only from a watch: the keys that were added, changed or removed since its last delivery,
   // sorted.
@@ -162,8 +163,8 @@ class BucketHandle {
   // order. In a hashed bucket, this method and the next two scan all keys.
   ItemRange<BucketKey> List(absl::string_view prefix = "") const;
 
-  // Returns those keys with their values. In an ordered bucket, they are one state. Errors:
-  // kValidation, they exceed 256 MiB; kThrottled, the writes were too frequent for that.
+  // Returns those keys with their values, as one state. A hashed bucket is scanned at least twice.
+  // Errors: kValidation, they exceed 256 MiB; kThrottled, the writes were too frequent for that.
   absl::StatusOr<BucketEntries> Entries(absl::string_view prefix = "") const;
   Future<absl::StatusOr<BucketEntries>> EntriesAsync(absl::string_view prefix = "") const;
 

@@ -179,7 +179,7 @@ TEST_F(KeyValueTest, BothKindsReadAndDeleteAPrefix) {
     EXPECT_SUCCESS(bucket.Put("a/expired", "", {.ttl = 1ms}));
     while (bucket.Get("a/expired").value().has_value()) continue;
     EXPECT_EQ(Listing(bucket.Entries("a/")), "[a/1=x a/2=y]");
-    EXPECT_EQ(bucket.Entries("a/").value().is_snapshot, bucket.is_ordered());
+    EXPECT_TRUE(bucket.Entries("a/").value().is_snapshot);
     EXPECT_EQ(bucket.List("a/").Collect().value().size(), 2U);
     EXPECT_EQ(bucket.DeletePrefix("old/").value(), 250U);
     EXPECT_EQ(Listing(bucket.EntriesAsync().Wait()), "[a= a/1=x a/2=y b/1=z]");

@@ -1,9 +1,13 @@
 """Protects the promises of buckets at the service: opening changes nothing, one id is one call, and the pages of a
 listing are one state."""
 
+import contextlib
+import itertools
 import json
+import threading
 import unittest
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 
 from python_client import WAIT_S
 
@@ -16,7 +20,7 @@ from ringleader.kv.v1 import kv_pb2 as messages
 class PromisesTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(nodes=1, replicas=1, partitions=1))
+        cls.cluster = cls.enterClassContext(Cluster(nodes=1, replicas=1, partitions=4))
         cls.kv = cls.enterClassContext(ringleader.connect(cls.cluster.coordinators, timeout=WAIT_S))
         cls.channel = cls.enterClassContext(grpc.insecure_channel(cls.cluster.coordinators))
 
@@ -79,3 +83,52 @@ class PromisesTest(unittest.TestCase):
         with self.assertRaises(grpc.RpcError) as raised:
             self.rest_of(bucket, token)
         self.assertEqual(raised.exception.code(), grpc.StatusCode.ABORTED)
+
+    @contextlib.contextmanager
+    def beside(self, write, pause_s):
+        is_done = threading.Event()
+
+        def repeat():
+            for number in itertools.count():
+                write(number)
+                if is_done.wait(pause_s):
+                    return
+
+        with ThreadPoolExecutor() as pool:
+            writer = pool.submit(repeat)
+            try:
+                yield
+            finally:
+                is_done.set()
+            writer.result()
+
+    def test_a_hashed_bucket_shows_a_moving_key_exactly_once(self):
+        """Two scans that both miss the key are equal, so comparing their values would not do."""
+        bucket = self.kv.bucket("moving")
+        bucket.put("p/0", "v")
+        with self.beside(lambda n: bucket.transaction().delete(f"p/{n % 8}").put(f"p/{(n + 1) % 8}", "v").commit(),
+                         0.01):
+            self.assertEqual({len(bucket.entries("p/")) for _ in range(300)}, {1})
+
+    def test_a_hashed_listing_of_several_pages_fails_only_for_a_write_of_its_prefix(self):
+        bucket, large = self.kv.bucket("paged"), {f"p/{number}": bytes(390_000) for number in range(8)}
+        bucket.batch_write(large)
+        with self.beside(lambda n: bucket.batch_write({f"other/{n}": "v"}, deletes=[f"other/{n - 1}"]), 0):
+            self.assertTrue(bucket.entries("p/") == large)
+            listed = json.loads(self.cluster.ringctl("--output", "json", "kv", "entries", bucket.name, "p/").stdout)
+            self.assertEqual((listed["snapshot"], len(listed["entries"])), (True, 8))
+        page = self.call("List", bucket=bucket.name)
+        while not page.entries:
+            page = self.call("List", bucket=bucket.name, page_token=page.next_page_token)
+        bucket.batch_write(large)
+        with self.assertRaisesRegex(grpc.RpcError, "FAILED_PRECONDITION(.|\n)*use an ordered bucket"):
+            self.rest_of(bucket, page.next_page_token)
+
+    def test_a_stub_needs_a_higher_limit_for_eleven_large_values(self):
+        bucket, keys = self.kv.bucket("eleven"), [str(number) for number in range(11)]
+        bucket.batch_write(dict.fromkeys(keys, bytes(400_000)))
+        with self.assertRaisesRegex(grpc.RpcError, "RESOURCE_EXHAUSTED(.|\n)*larger than max"):
+            self.call("BatchGet", bucket=bucket.name, keys=keys)
+        self.channel = self.enterContext(grpc.insecure_channel(self.cluster.coordinators,
+                                                               [("grpc.max_receive_message_length", 40 << 20)]))
+        self.assertEqual(len(self.call("BatchGet", bucket=bucket.name, keys=keys).values), 11)

@@ -123,7 +123,7 @@ def page(self: BucketBase, prefix: str, token: str, keys_only: bool) -> Steps[tu
 
 
 def entries(self: BucketBase, prefix: str = "") -> Steps[dict[str, bytes]]:
-    """Returns the keys of a prefix with their values. In an ordered bucket, they are one state."""
+    """Returns the keys of a prefix with their values, as one state. That may fail in a busy hashed bucket."""
     if copy := (yield from _cached(self, "List", prefix, _parse_entries, prefix=prefix)):
         return copy()
     found, token = yield from page(self, prefix, "", False)
