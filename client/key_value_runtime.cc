@@ -115,8 +115,10 @@ void Runtime::PostCallback(Task task) {
 
 WatchedReads& Runtime::reads() {
   if (reads_ == nullptr) {
+    std::shared_ptr<flow::ByteBudget> budget = parts_.budget;
+    if (budget == nullptr) budget = std::make_shared<flow::ByteBudget>(INT64_MAX, parts_.clock);
     reads_ = std::make_unique<WatchedReads>(router(), parts_.network, executor(), clock_,
-                                            random_.Fork(), name_, parts_.prefix_bytes_max,
+                                            random_.Fork(), name_, std::move(budget),
                                             std::bind_front(&Runtime::Explain, this));
   }
   return *reads_;

@@ -41,7 +41,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
     Network& network;
     Threads& threads;
     Clock& clock;
-    uint64_t prefix_bytes_max = UINT64_MAX;  // of all watched prefixes together
+    // The watched values count against it, as lasting bytes. Null sets no limit.
+    std::shared_ptr<flow::ByteBudget> budget = nullptr;
   };
 
   // `name` is as CacheOptions::name.

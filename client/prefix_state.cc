@@ -1,37 +1,30 @@
 #include "client/prefix_state.h"
 
-#include "client/bucket_format.h"
-#include "client/watched_reads.h"
-#include "common/base/status.h"
-#include "common/probes/mutants.h"
-#include "model/item_codec.h"
-#include "ringleader/attributes.h"
-
 namespace ringleader::key_value {
 
-void PrefixState::Restage(bool replaces) {
+void PrefixState::DropStaged() {
   staged_.clear();
-  staged_bytes_ = 0;
-  replaces_ = replaces;
+  staged_bytes_ = staged_memory_ = 0;
+  replaces_ = false;
 }
 
-absl::Status PrefixState::Stage(const data::v1::Page& page, const Clock& clock) {
-  for (const bool is_deleted : {false, true}) {
-    for (const std::string& bytes : is_deleted ? page.deleted_keys() : page.items()) {
-      ASSIGN_OR_RETURN(Item item, model::DecodeItem(bytes));
-      ASSIGN_OR_RETURN(std::string key, Get<std::string>(item, kBucketKey));
-      if (is_deleted && MUTANT("prefix-misses-deletes")) continue;
-      const auto [staged, is_new] = staged_.try_emplace(std::move(key));
-      std::optional<Entry>& entry = staged->second;
-      staged_bytes_ += is_new ? staged->first.size() : 0;
-      staged_bytes_ -= entry.has_value() ? entry->value.size() : 0;
-      entry.reset();
-      if (is_deleted) continue;
-      entry = Entry{TakeBucketValue(item), ExpiryMillis(item, kBucketExpiry, clock)};
-      staged_bytes_ += entry->value.size();
-    }
-  }
-  return absl::OkStatus();
+void PrefixState::BeginReplacement() {
+  DropStaged();
+  replaces_ = true;
+}
+
+void PrefixState::Stage(const std::string& key, const std::optional<Entry>& entry) {
+  const auto [found, is_new] = staged_.try_emplace(key);
+  Staged& staged = found->second;
+  if (is_new) staged_memory_ += key.size() + kBesideEntryBytes;
+  staged_bytes_ -= staged.bytes;
+  if (staged.entry.has_value()) staged_memory_ -= staged.entry->value.size();
+  const auto committed = entries_.find(key);
+  staged.is_unchanged = committed != entries_.end() && entry == committed->second;
+  staged.entry = staged.is_unchanged ? std::nullopt : entry;
+  staged.bytes = entry.has_value() ? key.size() + entry->value.size() : 0;
+  staged_bytes_ += staged.bytes;
+  if (staged.entry.has_value()) staged_memory_ += staged.entry->value.size();
 }
 
 void PrefixState::Commit(const Clock& clock) {
@@ -40,11 +33,12 @@ void PrefixState::Commit(const Clock& clock) {
   if (replaces_) {
     for (const auto& [key, entry] : entries_) staged_.try_emplace(key);
   }
-  for (auto& [key, entry] : staged_) {
+  for (auto& [key, staged] : staged_) {
+    std::optional<Entry>& entry = staged.entry;
     if (entry.has_value() && entry->expires_ms.value_or(INT64_MAX) <= now_ms) entry.reset();
-    Set(key, std::move(entry));
+    if (!staged.is_unchanged) Set(key, std::move(entry));
   }
-  Restage(/*replaces=*/false);
+  DropStaged();
   while (next_expiry_ms().value_or(INT64_MAX) <= now_ms)
     Set(std::string(expiries_.begin()->second), std::nullopt);
 }
@@ -68,7 +62,7 @@ std::optional<int64_t> PrefixState::next_expiry_ms() const {
 }
 
 uint64_t PrefixState::memory() const {
-  return bytes_ + staged_bytes_ + (entries_.size() + staged_.size()) * kBesideEntryBytes;
+  return bytes_ + entries_.size() * kBesideEntryBytes + staged_memory_;
 }
 
 }  // namespace ringleader::key_value

@@ -3,16 +3,19 @@
 #include <algorithm>
 #include <cmath>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/client_request.h"
 #include "client/errors.h"
+#include "client/key_value/bucket_follower.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/io/zero_copy_stream_impl_lite.h"
 #include "model/codec/key_codec.h"
+#include "model/item_codec.h"
 
 namespace ringleader::key_value {
 namespace {
@@ -23,25 +26,44 @@ constexpr uint64_t kWatchCacheBytes = 32 << 20;
 constexpr Duration kUnleasedPauseMin = std::chrono::microseconds(500);
 constexpr Duration kUnleasedPauseMax = std::chrono::milliseconds(250);
 constexpr Duration kFailedPauseMax = std::chrono::seconds(1);
-// A query is read again at each write of its collection. A pause keeps that below 10 MB a second.
-constexpr Duration kPausePerByte = std::chrono::nanoseconds(100);
-constexpr uint64_t kWatchedBytesMax = 32 << 20;
-constexpr int kTornReadsMax = 8;
-// Above this size, reading a prefix costs more than the round trip of a probe.
-constexpr uint64_t kSmallPrefixBytesMax = 8 << 10;
-// A step of the time of day or a change of the table's schema ends no lease, so a leased result is
-// read again this often. That read is a cache hit.
-constexpr double kRecheckMs = 1000;
+// A request for a lease returns the whole item. For a large and unchanged one, the pause between
+// such requests grows by this factor from the first bound to the second.
+constexpr int kFillPauseGrowth = 8;
+constexpr Duration kFillPauseMin = std::chrono::milliseconds(10);
+constexpr Duration kFillPauseMax = std::chrono::minutes(10);
+// A late renewal revives a lease that has run out, so its item is not read again for this long.
+constexpr Duration kLapsedFillPause = std::chrono::seconds(1);
+// A node grants no lease while the session has 2 MiB to send.
+constexpr int kLargeFillsMax = 4;
+// The changes of a bucket grow during a pause, so a longer one could fall behind without end.
+constexpr uint64_t kPacedRoundBytesMax = 1 << 20;
+constexpr uint64_t kUnchargedWatchBytes = 1 << 10;
 
-absl::Status WatchIsTooLarge() {
-  return MakeError(ErrorKind::kValidation, "the watch reads more than 32 MiB; narrow it");
+// The key of a prefix is its bucket's key, "/BUCKET/", and then the prefix. Returns the length of
+// the former, or 0 for another key.
+size_t BucketKeyLength(const std::string& key) {
+  return key.starts_with('/') ? key.find('/', 1) + 1 : 0;
 }
 
-data::v1::Request ProbeOf(data::v1::Request query) {
-  query.mutable_query()->set_limit(1);
-  query.mutable_query()->set_count_only(query.query().expressions().projection().empty() &&
-                                        !query.query().all_attributes());
-  return query;
+// Returns a get that has the item's version, and only one attribute of its key.
+data::v1::Request VersionReadOf(data::v1::Request get) {
+  const absl::StatusOr<Item> key = model::DecodeItem(get.get().key());
+  if (!key.ok() || key->empty()) return get;
+  data::v1::Expressions& expressions = *get.mutable_get()->mutable_expressions();
+  expressions.set_projection("#k");
+  (*expressions.mutable_names())["#k"] = key->begin()->name;
+  return get;
+}
+
+// Returns `all` itself if no item has expired. Only a single item has a version.
+std::shared_ptr<const Snapshot> LiveItemsOf(const std::shared_ptr<const Snapshot>& all,
+                                            const std::vector<bool>& is_live) {
+  if (std::find(is_live.begin(), is_live.end(), false) == is_live.end()) return all;
+  Snapshot live;
+  for (size_t i = 0; i < is_live.size(); ++i) {
+    if (is_live[i]) live.items.push_back(all->items[i]);
+  }
+  return std::make_shared<const Snapshot>(std::move(live));
 }
 
 // Adds a page of the query to the result. Returns true if it was the last one.
@@ -63,6 +85,76 @@ absl::StatusOr<bool> AppendWatchedPage(const data::v1::Query& query,
 }
 
 }  // namespace
+
+struct WatchedReads::Target {
+  explicit Target(std::shared_ptr<flow::ByteBudget> budget)
+      : memory(std::move(budget), flow::ByteBudget::Use::kLasting) {}
+
+  absl::Status Store(Snapshot result, uint64_t bytes) {
+    RETURN_IF_ERROR(HoldWatched(memory, bytes));
+    stored_bytes = bytes;
+    if (stored != nullptr && *stored == result) return absl::OkStatus();
+    stored = std::make_shared<const Snapshot>(std::move(result));
+    is_live.reset();
+    return absl::OkStatus();
+  }
+
+  std::unique_ptr<BucketFollower> bucket;  // replaces the request and the result
+  data::v1::Request request;
+  std::string expiry_attribute;
+  std::string cache_key;           // of the read or its probe; empty if that cannot be cached
+  std::optional<uint64_t> leased;  // the version of the cache entry that vouches for `stored`
+
+  std::shared_ptr<const Snapshot> stored;  // with the expired items; null after an error
+  uint64_t stored_bytes = 0;
+  flow::ByteBudget::Charge memory;
+  std::optional<std::vector<bool>> is_live;  // the stored items that `latest` has
+  std::shared_ptr<const Snapshot> latest;    // null after an error
+
+  // Only of an item without a lease: when it may be read again although it has not changed.
+  std::optional<Duration> next_fill;
+  Duration fill_pause{0};
+
+  Snapshot pages;            // of the query that is being read
+  uint64_t paced_bytes = 0;  // that the latest query or round has read
+  bool needs_probe = false;
+  int torn_reads = 0;  // in a row: a write came between their pages
+
+  uint64_t read = 0;  // the number of the latest one
+  Duration read_began{0};
+  Duration read_time{0};
+  bool has_changed = false;  // in the latest read
+  bool is_forgotten = false;
+};
+
+absl::Status WatchIsTooLarge() {
+  return MakeError(ErrorKind::kValidation, "the watch reads more than 32 MiB; narrow it");
+}
+
+absl::Status WatchIsTorn() {
+  return MakeError(ErrorKind::kThrottled,
+                   "a watch of more than 1 MiB has not read one state, because the writes were too "
+                   "frequent; narrow it");
+}
+
+absl::Status HoldWatched(flow::ByteBudget::Charge& memory, uint64_t bytes) {
+  bytes -= std::min(bytes, kUnchargedWatchBytes);
+  if (bytes <= memory.bytes()) {
+    memory.Set(bytes);
+  } else if (!memory.TryAdd(bytes - memory.bytes())) {
+    return MakeError(ErrorKind::kThrottled,
+                     "this server has no memory left for watched values; watch less, or raise its "
+                     "--memory");
+  }
+  return absl::OkStatus();
+}
+
+data::v1::Request ProbeOf(data::v1::Request query) {
+  query.mutable_query()->set_limit(1);
+  query.mutable_query()->set_count_only(query.query().expressions().projection().empty() &&
+                                        !query.query().all_attributes());
+  return query;
+}
 
 std::optional<int64_t> ExpiryMillis(const Item& item, absl::string_view attribute,
                                     const Clock& clock) {
@@ -95,14 +187,18 @@ std::string WatchKeyOf(data::v1::Request read, absl::string_view expiry_attribut
   return key;
 }
 
+std::string WatchKeyOfPrefix(absl::string_view bucket, absl::string_view prefix) {
+  return absl::StrCat("/", bucket, "/", prefix);
+}
+
 WatchedReads::WatchedReads(client::RequestSender& router, Network& network, Executor& executor,
                            Clock& clock, Random random, const std::string& name,
-                           uint64_t prefix_bytes_max, Explain explain)
+                           std::shared_ptr<flow::ByteBudget> budget, Explain explain)
     : LeaseWatcher(executor),
       router_(router),
       executor_(executor),
       clock_(clock),
-      prefix_bytes_max_(prefix_bytes_max),
+      budget_(std::move(budget)),
       explain_(std::move(explain)),
       cache_({.bytes_max = kWatchCacheBytes, .name = name}, router, network, executor, clock,
              random) {
@@ -111,6 +207,11 @@ WatchedReads::WatchedReads(client::RequestSender& router, Network& network, Exec
 
 // A read that is already under way may miss a write that the caller has seen, so it is skipped.
 void WatchedReads::Follow(const std::string& key, uint64_t id, Receiver receiver) {
+  if (const size_t length = BucketKeyLength(key); length > 0) {
+    const std::string bucket = key.substr(0, length);
+    TargetOf(bucket)->bucket->prefixes().Add(key.substr(length), id, std::move(receiver));
+    return Add(bucket, 0, [](const absl::StatusOr<WatchedResult>&) { return true; });
+  }
   Add(key, id,
       [this, key, earlier = reads_,
        receive = std::move(receiver)](const absl::StatusOr<WatchedResult>& result) {
@@ -118,6 +219,17 @@ void WatchedReads::Follow(const std::string& key, uint64_t id, Receiver receiver
           receive(result);
         return true;
       });
+}
+
+void WatchedReads::Remove(const std::string& key, uint64_t id) {
+  const size_t length = BucketKeyLength(key);
+  if (length == 0) return LeaseWatcher::Remove(key, id);
+  const std::string bucket = key.substr(0, length);
+  const auto found = targets_.find(bucket);
+  if (found == targets_.end()) return;
+  WatchedPrefixes& prefixes = found->second->bucket->prefixes();
+  prefixes.Remove(key.substr(length), id);
+  if (prefixes.size() == 0) LeaseWatcher::Remove(bucket, 0);
 }
 
 void WatchedReads::Close(Task done) {
@@ -128,14 +240,24 @@ void WatchedReads::Close(Task done) {
   });
 }
 
+WatchedReads::TargetPointer WatchedReads::TargetOf(const std::string& key) {
+  TargetPointer& target = targets_[key];
+  if (target != nullptr) return target;
+  target = std::make_shared<Target>(budget_);
+  if (BucketKeyLength(key) > 0) {
+    target->bucket =
+        std::make_unique<BucketFollower>(key.substr(1, key.size() - 2), router_, clock_, budget_);
+  }
+  return target;
+}
+
 void WatchedReads::Read(const std::string& key, ReadDone done) {
-  const auto [found, is_new] = targets_.try_emplace(key);
-  if (is_new) found->second = std::make_shared<Target>();
-  const TargetPointer target = found->second;
+  const TargetPointer target = TargetOf(key);
   target->read = ++reads_;
   target->read_began = router_.Now();
   target->torn_reads = 0;
-  if (target->prefix.has_value()) target->stored_bytes = 0;
+  if (is_closed_) return;
+  if (target->bucket != nullptr) return ReadBucket(key, target, std::move(done));
   if (target->latest == nullptr) {
     const size_t separator = key.find('\n');
     if (key.empty() || !target->request.ParseFromString(key.substr(separator + 1))) {
@@ -143,10 +265,24 @@ void WatchedReads::Read(const std::string& key, ReadDone done) {
                             "a name or an expression of the watch is not valid UTF-8"));
     }
     target->expiry_attribute = key.substr(0, separator);
-    if (target->request.has_query() && separator > 0 && !target->prefix.has_value())
-      target->prefix.emplace();
   }
-  ReadLeased(target, std::move(done));
+  target->request.has_get() ? ReadItem(target, std::move(done))
+                            : ReadQuery(target, std::move(done));
+}
+
+void WatchedReads::SetCacheKey(Target& target, const data::v1::Request& request) {
+  cache_.watches().Remove(target.cache_key);
+  const std::string cache_key = cache_.keys().KeyOfRead(request).value_or("");
+  if (std::exchange(target.cache_key, cache_key) != cache_key) target.leased.reset();
+}
+
+// A fill that follows an invalidation waits at the leader for the write, and gets the new value.
+void WatchedReads::ReadLeased(Target& target, data::v1::Request request,
+                              client::ResponseCallback done) {
+  request.set_awaits_write(true);
+  SetCacheKey(target, request);
+  if (!target.cache_key.empty()) cache_.watches().Want(target.cache_key);
+  cache_.Execute(std::move(request), std::move(done));
 }
 
 std::optional<uint64_t> WatchedReads::LeasedVersion(const Target& target) const {
@@ -154,38 +290,103 @@ std::optional<uint64_t> WatchedReads::LeasedVersion(const Target& target) const 
   return held.has_value() && !held->is_over ? std::optional(held->version) : std::nullopt;
 }
 
-// A fill that follows an invalidation waits at the leader for the write, and gets the new value.
-void WatchedReads::ReadLeased(const TargetPointer& target, ReadDone done) {
+bool WatchedReads::HasLeaseLasted(const Target& target) const {
+  return target.leased.has_value() && target.leased == LeasedVersion(target);
+}
+
+void WatchedReads::ReadItem(const TargetPointer& target, ReadDone done) {
+  SetCacheKey(*target, target->request);
+  if (HasLeaseLasted(*target)) {
+    target->next_fill.reset();
+    target->fill_pause = Duration(0);
+    return done(ResultOf(*target, absl::OkStatus()));
+  }
+  if (!PollsVersion(*target)) return FillItem(target, std::move(done));
+  router_.Execute(VersionReadOf(target->request),
+                  [this, target, reply = std::move(done)](const data::v1::Response& response) {
+                    const absl::StatusOr<ReadResult> read = ItemOf(*target, response);
+                    if (read.ok() && read->version() != target->stored->version &&
+                        !MUTANT("watch-trusts-polled-item"))
+                      return FillItem(target, reply);
+                    reply(ResultOf(*target, read.status()));
+                  });
+}
+
+// Returns true if the next read of an item without a lease asks only for its version.
+bool WatchedReads::PollsVersion(Target& target) {
+  if (!target.leased.has_value() || target.stored_bytes <= kSmallResultBytesMax) return false;
+  if (!target.next_fill.has_value()) {
+    // An invalidation removes the entry, and announces a new value.
+    if (!cache_.memory().Peek(target.cache_key).has_value()) return false;
+    target.next_fill = router_.Now() + kLapsedFillPause;
+  }
+  return router_.Now() < *target.next_fill || large_fills_ >= kLargeFillsMax;
+}
+
+void WatchedReads::FillItem(const TargetPointer& target, ReadDone done) {
   if (is_closed_ || target->is_forgotten) return;
-  data::v1::Request request = target->needs_probe ? ProbeOf(target->request) : target->request;
-  request.set_awaits_write(true);
-  cache_.watches().Remove(target->cache_key);
-  const std::string cache_key = cache_.keys().KeyOfRead(request).value_or("");
-  if (std::exchange(target->cache_key, cache_key) != cache_key) target->leased.reset();
-  if (!cache_key.empty()) cache_.watches().Want(cache_key);
-  cache_.Execute(std::move(request), [this, target,
-                                      reply = std::move(done)](const data::v1::Response& response) {
-    if (target->request.has_get()) return reply(ResultOf(*target, TakeItem(*target, response)));
+  const int large = target->stored_bytes > kSmallResultBytesMax ? 1 : 0;
+  large_fills_ += large;
+  ReadLeased(*target, target->request,
+             [this, target, large, reply = std::move(done)](const data::v1::Response& response) {
+               large_fills_ -= large;
+               cache_.KeepOnlyVersion(target->cache_key);
+               reply(ResultOf(*target, TakeItem(*target, response)));
+             });
+}
+
+absl::StatusOr<ReadResult> WatchedReads::ItemOf(const Target& target,
+                                                const data::v1::Response& response) const {
+  ASSIGN_OR_RETURN(ReadResult read, client::ReadResultOf(response));
+  if (read.incarnation == 0 && !target.cache_key.empty())
+    read.incarnation = cache_.keys().IncarnationOf(model::TableInKey(target.cache_key));
+  return read;
+}
+
+absl::Status WatchedReads::TakeItem(Target& target, const data::v1::Response& response) {
+  ASSIGN_OR_RETURN(ReadResult read, ItemOf(target, response));
+  const uint64_t version = read.found ? read.item_version : 0;
+  const bool is_unchanged = std::exchange(target.leased, version) == version;
+  if (HasLeaseLasted(target)) {
+    target.next_fill.reset();
+    target.fill_pause = Duration(0);
+  } else {
+    if (is_unchanged) {
+      target.fill_pause =
+          std::clamp(target.fill_pause * kFillPauseGrowth, kFillPauseMin, kFillPauseMax);
+    }
+    target.next_fill = router_.Now() + target.fill_pause;
+  }
+  Snapshot item;
+  if (read.found) {
+    item.version = read.version();
+    item.items.push_back(std::move(read.item));
+  }
+  return target.Store(std::move(item), response.item().size());
+}
+
+void WatchedReads::ReadQuery(const TargetPointer& target, ReadDone done) {
+  if (is_closed_ || target->is_forgotten) return;
+  auto take = [this, target, reply = std::move(done)](const data::v1::Response& response) {
     // The response to a query has no version. If a late fill has cached another page than the one
     // that was read, the next recheck delivers it.
     const auto before = std::exchange(target->leased, LeasedVersion(*target));
     const bool is_probe = target->needs_probe && response.error() == data::v1::ERROR_NONE;
     if (is_probe && before.has_value() && before == target->leased)
       return reply(ResultOf(*target, absl::OkStatus()));
-    target->stored = {};
-    target->stored_bytes = 0;
-    if (target->prefix.has_value())
-      return is_probe ? ReadPrefix(target, "", reply) : TakeSmallPrefix(target, response, reply);
+    target->pages = {};
+    target->paced_bytes = 0;
     if (is_probe) return ReadPages(target, target->request.query().exclusive_start_key(), reply);
     const absl::StatusOr<bool> is_complete =
-        AppendWatchedPage(target->request.query(), response, target->stored, target->stored_bytes);
-    if (is_complete.ok()) {
-      target->needs_probe =
-          !*is_complete || response.page().ByteSizeLong() > client::kCachedPageBytesMax;
-    }
-    if (!is_complete.value_or(true)) return ReadLeased(target, reply);
-    reply(ResultOf(*target, is_complete.status()));
-  });
+        AppendWatchedPage(target->request.query(), response, target->pages, target->paced_bytes);
+    if (!is_complete.ok()) return reply(ResultOf(*target, is_complete.status()));
+    const uint64_t bytes = response.page().ByteSizeLong();
+    target->needs_probe = !*is_complete || bytes > kSmallResultBytesMax;
+    if (!*is_complete) return ReadQuery(target, reply);
+    reply(ResultOf(*target, target->Store(std::exchange(target->pages, {}), bytes)));
+  };
+  ReadLeased(*target, target->needs_probe ? ProbeOf(target->request) : target->request,
+             std::move(take));
 }
 
 void WatchedReads::ReadPages(const TargetPointer& target, const std::string& start_key,
@@ -193,149 +394,93 @@ void WatchedReads::ReadPages(const TargetPointer& target, const std::string& sta
   if (is_closed_ || target->is_forgotten) return;
   data::v1::Request request = target->request;
   request.mutable_query()->set_exclusive_start_key(start_key);
-  router_.Execute(std::move(request),
-                  [this, target, reply = std::move(done)](const data::v1::Response& response) {
-                    const bool is_first = target->stored_bytes == 0;
-                    const absl::StatusOr<bool> is_last = AppendWatchedPage(
-                        target->request.query(), response, target->stored, target->stored_bytes);
-                    if (!is_last.ok()) return reply(ResultOf(*target, is_last.status()));
-                    if (!HasLeaseLasted(*target) && !(is_first && *is_last))
-                      return ReadTornAgain(target, reply);
-                    if (!*is_last)
-                      return ReadPages(target, response.page().last_evaluated_key(), reply);
-                    target->needs_probe = target->stored_bytes > client::kCachedPageBytesMax / 2;
-                    reply(ResultOf(*target, absl::OkStatus()));
-                  });
-}
-
-bool WatchedReads::HasLeaseLasted(const Target& target) const {
-  return (target.leased.has_value() && target.leased == LeasedVersion(target)) ||
-         MUTANT("watch-joins-torn-pages");
+  auto take = [this, target, reply = std::move(done)](const data::v1::Response& response) {
+    const bool is_first = target->paced_bytes == 0;
+    const absl::StatusOr<bool> is_last =
+        AppendWatchedPage(target->request.query(), response, target->pages, target->paced_bytes);
+    if (!is_last.ok()) return reply(ResultOf(*target, is_last.status()));
+    if (!HasLeaseLasted(*target) && !(is_first && *is_last)) return ReadTornAgain(target, reply);
+    if (!*is_last) return ReadPages(target, response.page().last_evaluated_key(), reply);
+    target->needs_probe = target->paced_bytes > kSmallResultBytesMax / 2;
+    reply(ResultOf(*target, target->Store(std::exchange(target->pages, {}), target->paced_bytes)));
+  };
+  router_.Execute(std::move(request), std::move(take));
 }
 
 void WatchedReads::ReadTornAgain(const TargetPointer& target, ReadDone done) {
   target->leased.reset();
-  if (++target->torn_reads < kTornReadsMax) {
-    executor_.PostAfter(kPausePerByte * static_cast<int64_t>(target->stored_bytes),
-                        [this, target, reply = std::move(done)] { ReadLeased(target, reply); });
-    return;
+  if (++target->torn_reads >= kTornReadsMax) return done(ResultOf(*target, WatchIsTorn()));
+  executor_.PostAfter(kWatchPausePerByte * static_cast<int64_t>(target->paced_bytes),
+                      [this, target, reply = std::move(done)] { ReadQuery(target, reply); });
+}
+
+void WatchedReads::ReadBucket(const std::string& key, const TargetPointer& target, ReadDone done) {
+  auto end = [this, key, target, reply = std::move(done)](const absl::StatusOr<uint64_t>& bytes) {
+    if (target->is_forgotten) return;
+    const absl::StatusOr<WatchedResult> result = EndRound(*target, bytes);
+    if (result.ok() && target->bucket->has_work()) Hasten(key);
+    reply(result);
+  };
+  ReadLeased(*target, target->bucket->BeginRound(),
+             [this, target, end](const data::v1::Response& response) {
+               if (is_closed_ || target->is_forgotten) return;
+               const auto before = std::exchange(target->leased, LeasedVersion(*target));
+               const auto is_unchanged = [this, target, before] {
+                 return before == target->leased && HasLeaseLasted(*target);
+               };
+               target->bucket->Continue(response, is_unchanged, end);
+             });
+}
+
+// A lease that has ended within the round shows a write, whether or not a prefix has changed.
+absl::StatusOr<WatchedResult> WatchedReads::EndRound(Target& target,
+                                                     const absl::StatusOr<uint64_t>& bytes) {
+  target.paced_bytes = std::min(bytes.value_or(0), kPacedRoundBytesMax);
+  if (!bytes.ok()) {
+    const absl::Status error = ResultOf(target, bytes.status()).status();
+    target.bucket->prefixes().Fail(error);
+    return error;
   }
-  done(ResultOf(*target, MakeError(ErrorKind::kThrottled,
-                                   "a watch of more than 1 MiB has not read one state, because "
-                                   "the writes were too frequent; narrow it")));
+  target.read_time = router_.Now() - target.read_began;
+  const WatchedPrefixes::Committed committed = target.bucket->prefixes().Commit();
+  target.has_changed = committed.has_changes || target.leased.has_value();
+  if (target.latest == nullptr) target.latest = std::make_shared<const Snapshot>();
+  return WatchedResult{target.latest, committed.valid_for};
 }
 
-void WatchedReads::TakeSmallPrefix(const TargetPointer& target, const data::v1::Response& response,
-                                   ReadDone done) {
-  if (response.error() == data::v1::ERROR_NONE &&
-      (response.page().ByteSizeLong() > kSmallPrefixBytesMax ||
-       !response.page().last_evaluated_key().empty())) {
-    target->needs_probe = true;
-    target->leased.reset();
-    return ReadLeased(target, std::move(done));
-  }
-  target->position.Clear();
-  target->prefix->Restage(/*replaces=*/true);
-  done(ResultOf(*target, StagePage(*target, response)));
-}
-
-absl::Status WatchedReads::StagePage(Target& target, const data::v1::Response& response) {
-  RETURN_IF_ERROR(client::StatusOfResponse(response));
-  RETURN_IF_ERROR(target.prefix->Stage(response.page(), clock_));
-  target.stored_bytes += response.page().ByteSizeLong();
-  if (target.prefix->bytes() > kWatchedBytesMax) return WatchIsTooLarge();
-  if (!target.needs_probe || response.page().only_changes()) return absl::OkStatus();
-  uint64_t memory = 0;
-  for (const auto& [key, each] : targets_) memory += each->prefix ? each->prefix->memory() : 0;
-  if (memory <= prefix_bytes_max_) return absl::OkStatus();
-  return MakeError(ErrorKind::kThrottled, "this server has no memory left for watches of prefixes");
-}
-
-// A read without a start key asks for the changes since the position. If the node has forgotten
-// that, it sends the first of all pages instead, with a new position.
-void WatchedReads::ReadPrefix(const TargetPointer& target, const std::string& start_key,
-                              ReadDone done) {
-  if (is_closed_ || target->is_forgotten) return;
-  data::v1::Request request = target->request;
-  request.set_wants_time(true);
-  request.mutable_query()->set_exclusive_start_key(start_key);
-  *request.mutable_query()->mutable_since() = target->position;
-  router_.Execute(std::move(request),
-                  [this, target, is_first = start_key.empty(),
-                   reply = std::move(done)](const data::v1::Response& response) {
-                    const data::v1::Page& page = response.page();
-                    if (is_first && response.error() == data::v1::ERROR_NONE) {
-                      if (!page.only_changes() && target->stored_bytes > 0) {
-                        target->position.Clear();
-                        return ReadTornAgain(target, reply);
-                      }
-                      if (!page.only_changes()) target->prefix->Restage(/*replaces=*/true);
-                      target->position = page.position();
-                    }
-                    if (const absl::Status staged = StagePage(*target, response); !staged.ok())
-                      return reply(ResultOf(*target, staged));
-                    if (!page.last_evaluated_key().empty())
-                      return ReadPrefix(target, page.last_evaluated_key(), reply);
-                    if (page.more_changes()) return ReadPrefix(target, "", reply);
-                    if (!is_first && !HasLeaseLasted(*target))
-                      return target->position.series() == 0 ? ReadTornAgain(target, reply)
-                                                            : ReadPrefix(target, "", reply);
-                    reply(ResultOf(*target, absl::OkStatus()));
-                  });
-}
-
-WatchedResult WatchedReads::CommitPrefix(Target& target) {
-  PrefixState& prefix = *target.prefix;
-  prefix.Commit(clock_);
-  target.has_changed = !prefix.changed().empty();
-  target.latest = std::make_shared<const Snapshot>();
-  const int64_t now_ms = clock_.WallMicros() / 1000;
-  const int64_t valid_ms = std::min<int64_t>(prefix.next_expiry_ms().value_or(INT64_MAX) - now_ms,
-                                             static_cast<int64_t>(kRecheckMs));
-  return {target.latest, std::chrono::milliseconds(valid_ms), &prefix};
-}
-
-absl::Status WatchedReads::TakeItem(Target& target, const data::v1::Response& response) const {
-  ASSIGN_OR_RETURN(ReadResult read, client::ReadResultOf(response));
-  if (read.incarnation == 0 && !target.cache_key.empty())
-    read.incarnation = cache_.keys().IncarnationOf(model::TableInKey(target.cache_key));
-  target.leased = read.found ? read.item_version : 0;
-  target.stored = {.version = read.version()};
-  if (read.found) target.stored.items.push_back(std::move(read.item));
-  return absl::OkStatus();
-}
-
+// The items are copied and compared only if they, or the set of the live ones, have changed.
 absl::StatusOr<WatchedResult> WatchedReads::ResultOf(Target& target, const absl::Status& read) {
-  const std::shared_ptr<const Snapshot> before = std::exchange(target.latest, nullptr);
   target.read_time = router_.Now() - target.read_began;
   target.has_changed = false;
   if (!read.ok()) {
     target.leased.reset();
-    target.position.Clear();
-    if (target.prefix.has_value()) target.prefix->Restage(/*replaces=*/false);
+    target.stored = target.latest = nullptr;
+    target.pages = {};
+    target.memory.Set(0);
     return explain_(read);
   }
-  if (target.prefix.has_value()) return CommitPrefix(target);
-  Snapshot snapshot = target.needs_probe ? target.stored : std::exchange(target.stored, {});
   std::string attribute = target.expiry_attribute;
   const client::MapTable* const table = router_.map().FindTable(target.request.table_name());
   if (attribute.empty() && table != nullptr)
     attribute = table->description.schema().expiry_attribute();
-  double valid_ms = kRecheckMs;
-  std::erase_if(snapshot.items, [&](const Item& item) {
+  auto valid_ms = static_cast<double>(kWatchRecheck.count());
+  std::vector<bool> is_live;
+  for (const Item& item : target.stored->items) {
     const double left_ms = MillisToExpiry(item, attribute, clock_);
     if (left_ms > 0) valid_ms = std::min(valid_ms, left_ms);
-    return left_ms <= 0;
-  });
-  if (snapshot.items.empty()) snapshot.version = {};
-  target.has_changed = before == nullptr || *before != snapshot;
-  target.latest =
-      target.has_changed ? std::make_shared<const Snapshot>(std::move(snapshot)) : before;
+    is_live.push_back(left_ms > 0);
+  }
+  if (target.is_live != is_live) {
+    std::shared_ptr<const Snapshot> live = LiveItemsOf(target.stored, is_live);
+    target.has_changed = target.latest == nullptr || *target.latest != *live;
+    if (target.has_changed) target.latest = std::move(live);
+    target.is_live = std::move(is_live);
+  }
   return WatchedResult{target.latest, std::chrono::milliseconds(std::lround(valid_ms))};
 }
 
 Duration WatchedReads::RestLeft(const Target& target) const {
-  return target.read_began + kPausePerByte * static_cast<int64_t>(target.stored_bytes) -
+  return target.read_began + kWatchPausePerByte * static_cast<int64_t>(target.paced_bytes) -
          router_.Now();
 }
 

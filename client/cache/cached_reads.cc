@@ -190,16 +190,28 @@ std::optional<data::v1::Response> CachedReads::AnswerFromMemory(const std::strin
     *found = cache_.LookupPage(
         key, [&](absl::string_view page) { RestorePage(key, page, *response.mutable_page()); });
   } else {
-    *found = cache_.Lookup(key, reader.stale_max, &version, [&](model::PackedItem item) {
+    bool is_only_version = false;
+    *found = cache_.Lookup(key, reader.stale_max, &version, [&](model::PackedItem packed) {
+      Item item = packed.Unpack();
+      is_only_version = item.empty();
+      if (reader.projection.has_value()) item = reader.projection->Apply(item);
       response.set_found(true);
-      response.set_item(model::EncodeItem(
-          reader.projection.has_value() ? reader.projection->Apply(item.Unpack()) : item.Unpack()));
+      response.set_item(model::EncodeItem(item));
     });
+    if (is_only_version) *found = ItemCache::Found::kMiss;
   }
   if (ItemCache::IsMiss(*found)) return std::nullopt;
   response.set_id(reader.request.id());
   response.set_item_version(version);
   return response;
+}
+
+// A real item is never empty, because it has its key.
+void CachedReads::KeepOnlyVersion(const std::string& key) {
+  const std::optional<ItemCache::Held> held = cache_.Peek(key);
+  if (!held.has_value() || held->is_absent) return;
+  if (const std::optional<ItemCache::Dropped> whole = cache_.Drop(key, nullptr))
+    LetGo(cache_.Insert(key, Item(), held->version, whole->deadline, whole->fill));
 }
 
 void CachedReads::ReleaseBeforeWrite(absl::Span<CachedReads* const> caches,

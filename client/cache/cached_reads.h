@@ -86,6 +86,10 @@ class CachedReads : private CacheLane::Observer {
   // it.
   void Execute(data::v1::Request request, ResponseCallback done);
 
+  // Drops the attributes of a cached item, and keeps its version and its lease. Execute then misses
+  // the item. It is for an owner that holds the item itself, and reads with no other method.
+  void KeepOnlyVersion(const std::string& key);
+
   CacheStatistics statistics() const;
   // `reason` is a place in kUncachedNames.
   uint64_t uncached(size_t reason) const { return uncached_[reason]; }

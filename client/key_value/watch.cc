@@ -42,7 +42,9 @@ class PrefixChanges {
   bool Add(const WatchedResult& result) {
     const auto& entries = result.prefix->entries();
     MutexLock lock(mutex_);
-    if (!std::exchange(has_begun_, true)) {
+    if (result.is_first) {
+      replaces_ = true;
+      values_.clear();
       for (const auto& [key, entry] : entries)
         values_.emplace_hint(values_.end(), key, entry.value);
       return true;
@@ -57,7 +59,11 @@ class PrefixChanges {
   void MoveTo(BucketEntries& entries) {
     MutexLock lock(mutex_);
     auto values = std::exchange(values_, {});
+    const bool replaces = std::exchange(replaces_, false);
     lock.Unlock();
+    if (replaces) {
+      for (const auto& [key, value] : entries.values) values.try_emplace(key);
+    }
     entries.changed.clear();
     for (auto& [key, value] : values) {
       const auto old = entries.values.find(key);
@@ -73,20 +79,19 @@ class PrefixChanges {
 
  private:
   Mutex mutex_;
-  bool has_begun_ ABSL_GUARDED_BY(mutex_) = false;
+  bool replaces_ ABSL_GUARDED_BY(mutex_) = false;  // `values_` has all keys
   std::map<std::string, std::optional<std::string>> values_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Subscription connects a read to a callback while it exists.
 class Subscription {
  public:
-  Subscription(Runtime& runtime, const absl::StatusOr<data::v1::Request>& read,
-               absl::string_view expiry_attribute, NewsTest has_news,
+  Subscription(Runtime& runtime, const absl::StatusOr<std::string>& watched, NewsTest has_news,
                WatchCallback<Snapshot> callback)
       : runtime_(runtime.shared_from_this()),
         mailbox_(std::make_shared<Mailbox>(runtime, std::move(callback))),
-        key_(read.ok() ? WatchKeyOf(*read, expiry_attribute) : "") {
-    runtime.Post([&runtime, mailbox = mailbox_, key = key_, id = id_, valid = read.status(),
+        key_(watched.value_or("")) {
+    runtime.Post([&runtime, mailbox = mailbox_, key = key_, id = id_, valid = watched.status(),
                   test = std::move(has_news)] {
       if (!valid.ok()) return mailbox->Offer(valid);
       *id = runtime.NewId();
@@ -107,11 +112,10 @@ class Subscription {
 };
 
 std::shared_ptr<void> StartSubscription(Runtime& runtime,
-                                        const absl::StatusOr<data::v1::Request>& read,
-                                        absl::string_view expiry_attribute, NewsTest has_news,
-                                        WatchCallback<Snapshot> callback) {
+                                        const absl::StatusOr<std::string>& watched,
+                                        NewsTest has_news, WatchCallback<Snapshot> callback) {
   if (!runtime.IsForked()) {
-    return std::make_shared<Subscription>(runtime, read, expiry_attribute, std::move(has_news),
+    return std::make_shared<Subscription>(runtime, watched, std::move(has_news),
                                           std::move(callback));
   }
   callback(Runtime::ClosedError());
@@ -142,7 +146,9 @@ absl::StatusOr<data::v1::Request> WatchedQuery(absl::string_view table,
 std::shared_ptr<void> Subscribe(Runtime& runtime, const absl::StatusOr<data::v1::Request>& read,
                                 absl::string_view expiry_attribute,
                                 WatchCallback<Snapshot> callback) {
-  return StartSubscription(runtime, read, expiry_attribute, NewSnapshots(), std::move(callback));
+  const absl::StatusOr<std::string> watched =
+      read.ok() ? absl::StatusOr<std::string>(WatchKeyOf(*read, expiry_attribute)) : read.status();
+  return StartSubscription(runtime, watched, NewSnapshots(), std::move(callback));
 }
 
 }  // namespace key_value
@@ -150,9 +156,11 @@ std::shared_ptr<void> Subscribe(Runtime& runtime, const absl::StatusOr<data::v1:
 WatchHandle BucketHandle::WatchPrefix(absl::string_view prefix,
                                       WatchCallback<BucketEntries> callback) const {
   const auto changes = std::make_shared<key_value::PrefixChanges>();
+  absl::StatusOr<std::string> watched = key_value::WatchKeyOfPrefix(name(), prefix);
+  if (const auto query = key_value::WatchedPrefix(*this, prefix); !query.ok())
+    watched = query.status();
   return WatchHandle(key_value::StartSubscription(
-      *runtime_, key_value::WatchedPrefix(*this, prefix), key_value::kBucketExpiry,
-      std::bind_front(&key_value::PrefixChanges::Add, changes),
+      *runtime_, watched, std::bind_front(&key_value::PrefixChanges::Add, changes),
       [bucket = *this, changes, report = std::move(callback),
        entries = absl::StatusOr<BucketEntries>(BucketEntries{.is_snapshot = true}),
        is_current = false](const absl::StatusOr<key_value::Snapshot>& read) mutable {

@@ -169,10 +169,11 @@ KeyValueService::KeyValueService(KeyValueParts parts,
     : parts_(std::move(parts)),
       totals_(new KeyValueTotals{
           RequestMetrics({"kv_read", "kv_write", "kv_stream"}, LabelsOfCodes())}) {
-  const uint64_t prefix_bytes_max = BufferLimit(256 << 20, 48 << 20);
+  // Watched values may take half of a budget.
+  const auto budget =
+      std::make_shared<flow::ByteBudget>(2 * BufferLimit(256 << 20, 48 << 20), parts_.clock);
   for (const auto& path : paths)
-    shards_.push_back(
-        std::make_unique<KeyValueShard>(parts_, *path, prefix_bytes_max, random.Next()));
+    shards_.push_back(std::make_unique<KeyValueShard>(parts_, *path, budget, random.Next()));
 }
 
 KeyValueService::~KeyValueService() = default;

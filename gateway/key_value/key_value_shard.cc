@@ -13,13 +13,13 @@ data::v1::Response ShardHasClosed() { return UnavailableResponse(0, "The server 
 
 }  // namespace
 
-KeyValueShard::KeyValueShard(const KeyValueParts& parts, DataPath& path, uint64_t prefix_bytes_max,
-                             uint64_t seed)
+KeyValueShard::KeyValueShard(const KeyValueParts& parts, DataPath& path,
+                             std::shared_ptr<flow::ByteBudget> budget, uint64_t seed)
     : parts_(parts),
       path_(path),
       runtime_(std::make_shared<key_value::Runtime>(
           key_value::Runtime::Parts{path.executor(), path.router(), parts.network, parts.threads,
-                                    parts.clock, prefix_bytes_max},
+                                    parts.clock, std::move(budget)},
           parts.name, seed)) {}
 
 // The listener is gone, so no caller gets these answers.

@@ -20,8 +20,8 @@ namespace ringleader::gateway {
 
 class KeyValueShard {
  public:
-  KeyValueShard(const KeyValueParts& parts, DataPath& path, uint64_t prefix_bytes_max,
-                uint64_t seed);
+  KeyValueShard(const KeyValueParts& parts, DataPath& path,
+                std::shared_ptr<flow::ByteBudget> budget, uint64_t seed);
   ~KeyValueShard();
   KeyValueShard(const KeyValueShard&) = delete;
   KeyValueShard& operator=(const KeyValueShard&) = delete;

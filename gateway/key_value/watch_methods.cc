@@ -24,11 +24,11 @@ class WatchStream {
       : call_(std::move(call)), read_(std::move(read)), wants_heartbeats_(wants_heartbeats) {}
   virtual ~WatchStream() = default;
 
-  static void Start(const std::shared_ptr<WatchStream>& stream, absl::string_view expiry) {
+  // The caller needs the permission for its own read, whichever reads are shared under `key`.
+  static void Start(const std::shared_ptr<WatchStream>& stream, const std::string& key) {
     ServedCall& call = *stream->call_;
     if (!call.MayContinue(stream->read_, /*reveals=*/false)) return;
     key_value::WatchedReads& reads = call.runtime().reads();
-    const std::string key = key_value::WatchKeyOf(stream->read_, expiry);
     const uint64_t id = call.runtime().NewId();
     reads.Follow(key, id, std::bind_front(&WatchStream::Take, stream));
     call.Follow([&reads, key, id] { reads.Remove(key, id); },
@@ -45,12 +45,13 @@ class WatchStream {
   virtual bool HasNews() const = 0;
   virtual void SendNews() = 0;
 
-  // A result arrives at least each second while the cluster answers.
+  // A result arrives at least each second while the cluster answers. The client may catch up at any
+  // moment, and would take a heartbeat between the messages of one state for that state's end.
   void Take(const absl::StatusOr<WatchedResult>& result) {
     if (!result.ok()) return call_->Finish(result.status());
     Note(*result);
     Flush();
-    if (call_->MayContinue(read_, /*reveals=*/false) && wants_heartbeats_ &&
+    if (call_->MayContinue(read_, /*reveals=*/false) && wants_heartbeats_ && !HasNews() &&
         call_->IsHeartbeatDue() && call_->MaySend())
       call_->Send(kv::v1::Done());
   }
@@ -144,12 +145,11 @@ void Serve(const CallPointer& call, kv::v1::WatchRequest request) {
   call->OpenBucket(request.bucket(), [call, request](const BucketHandle& bucket) {
     if (const absl::Status valid = key_value::CheckBucketKey(bucket, request.key()); !valid.ok())
       return call->Finish(key_value::InBucket(bucket, valid));
-    WatchStream::Start(
-        std::make_shared<ItemStream<kv::v1::WatchResponse>>(
-            call,
-            client::GetRequest(bucket.name(), key_value::BucketItem(bucket, request.key()), {}),
-            request.heartbeats(), &StateOfKey),
-        key_value::kBucketExpiry);
+    const data::v1::Request get =
+        client::GetRequest(bucket.name(), key_value::BucketItem(bucket, request.key()), {});
+    WatchStream::Start(std::make_shared<ItemStream<kv::v1::WatchResponse>>(
+                           call, get, request.heartbeats(), &StateOfKey),
+                       key_value::WatchKeyOf(get, key_value::kBucketExpiry));
   });
 }
 
@@ -158,7 +158,7 @@ void Serve(const CallPointer& call, kv::v1::WatchPrefixRequest request) {
     const auto query = key_value::WatchedPrefix(bucket, request.prefix());
     if (!query.ok()) return call->Finish(key_value::InBucket(bucket, query.status()));
     WatchStream::Start(std::make_shared<PrefixStream>(call, *query, request.heartbeats()),
-                       key_value::kBucketExpiry);
+                       key_value::WatchKeyOfPrefix(bucket.name(), request.prefix()));
   });
 }
 
@@ -168,10 +168,10 @@ void Serve(const CallPointer& call, kv::v1::WatchLockRequest request) {
   call->OpenTable(TableOfLock(request.lock()), key_value::LocksShape(), /*may_create=*/true,
                   [call, request](const TableHandle& locks, bool) {
                     const Attributes key = key_value::LockKey(request.lock().name());
+                    const data::v1::Request get = client::GetRequest(locks.name(), *key.item(), {});
                     WatchStream::Start(std::make_shared<ItemStream<kv::v1::WatchLockResponse>>(
-                                           call, client::GetRequest(locks.name(), *key.item(), {}),
-                                           request.heartbeats(), &HolderOfLock),
-                                       "");
+                                           call, get, request.heartbeats(), &HolderOfLock),
+                                       key_value::WatchKeyOf(get));
                   });
 }
 
