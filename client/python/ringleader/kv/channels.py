@@ -95,7 +95,10 @@ class Channel:
         return stream
 
     def _send_data(self, frames: list[bytes]) -> None:
-        for stream in list(self._sending.values()):
+        sent = []
+        for stream in self._sending.values():
+            if self._window <= 0:  # Thousands of watches may wait for it after a failover.
+                break
             while (size := min(len(stream.unsent), stream.window, self._window, _FRAME_BYTES_MAX)) > 0:
                 part, stream.unsent = stream.unsent[:size], stream.unsent[size:]
                 stream.window -= size
@@ -103,7 +106,9 @@ class Channel:
                 frames.append(_frame(_DATA, 0 if stream.unsent else _END_STREAM, stream.number, part))
             if not stream.unsent:
                 stream.unsent = memoryview(b"")
-                del self._sending[stream.number]
+                sent.append(stream.number)
+        for number in sent:
+            del self._sending[number]
         if frames:
             self._socket.send(b"".join(frames))
 
