@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/key_value/lock_records.h"
 #include "ringleader/bucket.h"
 #include "ringleader/lock.h"
 
@@ -35,6 +37,8 @@ class KeyValueScenes {
     for (const auto scene :
          {&KeyValueScenes::LiveQueue, &KeyValueScenes::StoppedWaits, &KeyValueScenes::BrokenLock,
           &KeyValueScenes::RacingIncrements, &KeyValueScenes::LargePrefix,
+          &KeyValueScenes::NestedPrefixes, &KeyValueScenes::LargeValue,
+          &KeyValueScenes::HashedEntries, &KeyValueScenes::OlderClient,
           &KeyValueScenes::WholeEntries, &KeyValueScenes::ForgottenChanges,
           &KeyValueScenes::LaterTable, &KeyValueScenes::DeadHolder, &KeyValueScenes::KeptKeys,
           &KeyValueScenes::LongQueue, &KeyValueScenes::QueueWithDeadWaiters}) {
@@ -138,10 +142,9 @@ class KeyValueScenes {
     }
   }
 
-  // Without leases, a watch cannot join pages, so it gets one page that is too large to cache.
   void LargePrefix() {
-    const int paddings = world_.options().node.partition.grants ? 3 : 1;
-    for (int i = 0; i < paddings; ++i)
+    constexpr int kPaddings = 3;
+    for (int i = 0; i < kPaddings; ++i)
       Expect(buckets_[0].Put(absl::StrCat("big/m", i), std::string(360'000, 'v')).ok(),
              "a put has failed");
     std::string seen;
@@ -160,14 +163,109 @@ class KeyValueScenes {
              "a transaction has failed");
       simulation_.RunFor(std::chrono::microseconds(random_.Below(5000)));
     }
-    // A client on a slow network may be on probation, and then has no lease to join pages.
-    for (const Duration end = simulation_.now() + std::chrono::minutes(9);
-         seen != value && simulation_.now() < end;)
-      simulation_.RunFor(milliseconds(100));
-    Expect(seen == value, "last value: a large watch has not ended on it");
-    Expect(buckets_[0].DeletePrefix("big/").value_or(0) == paddings + 2U,
+    Expect(Eventually(seconds(10), [&] { return seen == value; }),
+           "last value: a large watch has not ended on it");
+    Expect(buckets_[0].DeletePrefix("big/").value_or(0) == kPaddings + 2U,
            "a prefix is not deleted");
     Expect(Eventually(seconds(10), [&] { return keys == 0; }), "last value: a deleted key stays");
+  }
+
+  // In some runs, the bucket's first page ends inside the outer prefixes and before the last one.
+  void NestedPrefixes() {
+    BucketHandle::Pairs keys = {{"n/ab", "0"}, {"o/", "0"}};
+    for (int i = random_.Chance(0.3) ? 3 : 0; i > 0; --i)
+      keys.emplace_back(absl::StrCat("n/aa", i), std::string(360'000, 'v'));
+    for (const absl::Status& put : buckets_[0].BatchWrite(keys))
+      Expect(put.ok(), "a put has failed");
+    std::map<std::string, std::string> seen;
+    std::vector<WatchHandle> watches;
+    for (const std::string prefix : {"o/", "n/", "n/a", "n/ab"}) {
+      watches.push_back(buckets_[1].WatchPrefix(prefix, [this, &seen, prefix](const auto& entries) {
+        if (!entries.ok()) return;
+        const auto found = entries->values.find(prefix == "o/" ? "o/" : "n/ab");
+        Expect(found != entries->values.end(), "prefixes: a state lacks a key");
+        if (found != entries->values.end()) seen[prefix] = found->second;
+      }));
+    }
+    for (const char* value : {"1", "2"}) {
+      simulation_.RunFor(milliseconds(random_.Below(100)));
+      Expect(buckets_[0].NewTransaction().Put("n/ab", value).Put("o/", value).Commit().ok(),
+             "a transaction has failed");
+      const auto has_value = [value](const auto& each) { return each.second == value; };
+      Expect(Eventually(seconds(10), [&] { return std::ranges::count_if(seen, has_value) == 4; }),
+             "last value: one of several prefixes has not ended on it");
+    }
+    watches.clear();
+    Expect(buckets_[0].DeletePrefix("n/").ok(), "a prefix is not deleted");
+  }
+
+  // Without leases, the watch soon polls only the version.
+  void LargeValue() {
+    char seen = 0;
+    const WatchHandle watch = buckets_[1].Watch("large", [&](const auto& found) {
+      if (found.ok() && found->has_value()) seen = (*found)->value.front();
+    });
+    for (const char value : {'a', 'b'}) {
+      Expect(buckets_[0].Put("large", std::string(10'000, value)).ok(), "a put has failed");
+      Expect(Eventually(seconds(2), [&] { return seen == value; }),
+             "last value: the watch of a large one has missed it");
+      if (value == 'a') simulation_.RunFor(seconds(7));
+    }
+  }
+
+  // A transaction moves a key while the partitions are scanned.
+  void HashedEntries() {
+    const BucketHandle writer = world_.connection(0).OpenBucket("hashed").value();
+    const BucketHandle reader = world_.connection(1).OpenBucket("hashed").value();
+    Expect(writer.Put("0", "").ok(), "a put has failed");
+    for (int round = 0; round < 20; ++round) {
+      auto moved = writer.NewTransaction()
+                       .Delete(absl::StrCat(round))
+                       .Put(absl::StrCat(round + 1), "")
+                       .CommitAsync();
+      const Future<int> reading = ReadUntil(reader, moved);
+      Expect(Eventually(seconds(10), [&] { return reading.is_ready(); }) && moved.Wait().ok(),
+             "a transaction has failed");
+    }
+  }
+
+  Future<int> ReadUntil(BucketHandle bucket, const Future<absl::Status>& write) {
+    int reads = 0;
+    for (; !write.is_ready(); ++reads) {
+      auto read = bucket.EntriesAsync();
+      const absl::StatusOr<BucketEntries> entries = co_await read;
+      Expect(entries.ok() && entries->values.size() == 1,
+             "entries: those of a hashed bucket have failed, or hold half of a transaction");
+    }
+    co_return reads;
+  }
+
+  // The scene writes the shared queue as a waiter of release 0.12 would.
+  void OlderClient() {
+    const TableHandle table = world_.connection(0).Table("ringleader-locks");
+    const Attributes key = key_value::LockQueueKey("mixed");
+    LockHandle held = locks_[0].Lock("mixed").value();
+    const int64_t now_ms = locks_[0].Inspect("mixed").value().holder.value().renewed_ms;
+    const auto enter = [&](const std::string& id) {
+      const Attributes values = {{":record", key_value::WaiterRecord{id, now_ms, now_ms, 60'000}},
+                                 {":zero", 0},
+                                 {":one", 1}};
+      const auto entered =
+          table.Update(key, "SET #w = :record, #t = if_not_exists(tickets, :zero) ADD tickets :one",
+                       values, {.names = {{"#t", "ticket:" + id}, {"#w", "waiter:" + id}}});
+      Expect(entered.ok(), "an older client cannot queue");
+    };
+    enter("1");
+    const Order order = Enqueue("mixed", 1);
+    Expect(held.Release().ok(), "a release has failed");
+    simulation_.RunFor(seconds(2));
+    enter("2");
+    Expect(order->empty() && locks_[1].Inspect("mixed").value().waiters.size() == 3,
+           "a mixed queue: a waiter has passed an older client, or is not listed");
+    const auto left =
+        table.Update(key, "REMOVE #t, #w", {}, {.names = {{"#t", "ticket:1"}, {"#w", "waiter:1"}}});
+    Expect(left.ok(), "an older client cannot leave");
+    ExpectTurns(order, 1, seconds(2), "a mixed queue");
   }
 
   bool Eventually(Duration within, const std::function<bool()>& holds) {
@@ -280,7 +378,7 @@ class KeyValueScenes {
     Expect(Eventually(term, [&] { return keys == 1; }), "kept keys: an owner does not return");
   }
 
-  // The waiters far behind rest, and some of them die meanwhile.
+  // The waiters far behind write nothing, and some of them die meanwhile.
   void LongQueue() {
     constexpr int kWaiters = 30;
     if (!random_.Chance(0.3)) return;

@@ -163,6 +163,7 @@ void ServiceWorker::WatchPair() {
   kv::v1::WatchPrefixRequest request;
   request.set_bucket(KeyValueWorker::kOrderedBucket);
   request.set_prefix("pair/");
+  request.set_heartbeats(true);
   Listen(
       "WatchPrefix", request,
       [this](const std::string& bytes) {
