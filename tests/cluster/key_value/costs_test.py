@@ -105,9 +105,9 @@ class CostsTest(unittest.IsolatedAsyncioTestCase):
         await bucket.put("other", "v")
         self.assertEqual((await other.read()).entries[0].value, b"v")
 
-    async def log_of_a_hand_over(self, waiters, turns=21):
+    async def log_of_a_hand_over(self, waiters, turns=41):
         """Returns the median bytes. Each holder waits again, so the queue keeps its length."""
-        name, granted, tasks = f"line-{waiters}", asyncio.Queue(), []
+        name, granted = f"line-{waiters}", asyncio.Queue()
 
         def listed():
             return self.cluster.ringctl("locks", "show", name).stdout.count("waiter")
@@ -115,19 +115,16 @@ class CostsTest(unittest.IsolatedAsyncioTestCase):
         async def wait():
             await granted.put(await self.kv.lock(name, term=3600))
 
-        async def enqueue(count):
-            tasks.extend(asyncio.create_task(wait()) for _ in range(count))
-            await asyncio.to_thread(until, lambda: listed() == waiters, listed)
-
         lock, sizes, order = await self.kv.lock(name, term=3600), [], []
-        await enqueue(waiters)
+        tasks = [asyncio.create_task(wait()) for _ in range(waiters)]
+        await asyncio.to_thread(until, lambda: listed() == waiters, listed)
+        before = self.count("log_payload_bytes_total")
         for _ in range(turns):
-            before = self.count("log_payload_bytes_total")
             await lock.release()
+            tasks.append(asyncio.create_task(wait()))
             lock = await asyncio.wait_for(granted.get(), WAIT_S)
-            await asyncio.to_thread(until, lambda: listed() == waiters - 1, listed)
-            await enqueue(1)
             sizes.append(self.count("log_payload_bytes_total") - before)
+            before += sizes[-1]
             order.append(lock.token)
         self.assertEqual(order, sorted(set(order)))
         for task in tasks:
