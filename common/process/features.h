@@ -33,6 +33,10 @@ namespace feature {
 // accept both at any version, so the senders ask for this feature.
 inline constexpr Feature kUnchangedWrites{13};
 inline constexpr Feature kFirstImages{13};  // an archive that keeps one old image of each item
+// The waiters of a lock are only in its line, which the tools of 0.12 do not show.
+inline constexpr Feature kLockLines{13};
+// List validates the scan of a hashed bucket. A server of 0.12 takes its page token for a key.
+inline constexpr Feature kScanStamps{13};
 
 }  // namespace feature
 }  // namespace ringleader

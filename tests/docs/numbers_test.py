@@ -87,14 +87,13 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("deletes each {} keys", "client/key_value/bucket_items.h kTransactionKeysMax"),
         ("up to {} keys with up to {}", "client/key_value/bucket_items.h kTransactionKeysMax",
          f"{TRANSACTION} item_bytes_max"),
-        ("beyond {} caching clients of one node, beyond {}", "node/lease/cache_sessions.h sessions_max",
-         f"{WATCH} kWatchCacheBytes"),
-        ("Above {}, that read", f"{WATCH} kSmallPrefixBytesMax"),
-        ("A watched prefix may have {}", f"{WATCH} kWatchedBytesMax"),
+        ("beyond {} caching clients of one node", "node/lease/cache_sessions.h sessions_max"),
+        ("Above {}, the poll", "client/watched_reads.h kSmallResultBytesMax"),
+        ("A watched prefix may have {}", "client/watched_reads.h kWatchedBytesMax"),
         ("which is {} unless an option", "client/include/ringleader/lock.h term 0.001"),
         ("polls every {}", f"{WATCH} kUnleasedPauseMax"),
         ("not used for {}", "ctl/key_value/lock_table.cc unused_s"),
-        ("The queue has {} places", "client/key_value/lock_queue.cc kQueuePlaces"),
+        ("shows every {} that it", "client/key_value/lock_queue.cc kLinePeriod"),
     ],
     "dynamodb.md": [
         ("holds its outcome, for {}", f"{RECEIPTS} lifetime"),
@@ -117,7 +116,7 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("{} partitions of {} hold", f"{METADATA} kPartitionsMax", "coordinator/placement/split_reasons.h bytes"),
     ],
     "../CHANGELOG.md": [
-        ("After {} failed attempts", f"{WATCH} kTornReadsMax"),
+        ("After {} failed attempts", "client/watched_reads.h kTornReadsMax"),
     ],
 }
 
