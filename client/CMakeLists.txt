@@ -20,10 +20,9 @@ ringleader_library(cached_reads
 target_include_directories(ringleader_cached_reads PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 
-# Tables, buckets, watches and locks over any RequestClient. The gateways' key-value service uses them too.
+# Tables, buckets, watches and locks over any BucketSender. The gateways' key-value service uses them too.
 file(GLOB handles_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} table/*.cc key_value/*.cc
-  bucket_format.cc client.cc client_request.cc cluster_clock.cc key_value_runtime.cc prefix_state.cc request_client.cc
-  table_messages.cc watched_reads.cc)
+  client.cc client_request.cc table_messages.cc)
 ringleader_library(handles SOURCES ${handles_sources} DEPS ringleader::cached_reads)
 
 # The library: the public interface over the router, and gRPC.

@@ -104,9 +104,10 @@ data::v1::Request ActionRequest(const TransactionAction& action) {
   return request;
 }
 
-void SetUnchanged(ReadVersion version, data::v1::Request& action) {
+void SetUnchanged(const std::optional<ReadVersion>& version, data::v1::Request& action) {
   static_assert(ReadVersion::kItemBits == kItemVersionBits);
-  action.mutable_unchanged()->set_item_version(version.number());
+  if (!version.has_value()) return;
+  action.mutable_unchanged()->set_item_version(version->number());
   // For a missing item, it is enough that the item is missing now.
   action.mutable_unchanged()->set_read_index(UINT64_MAX);
 }
@@ -129,6 +130,7 @@ data::v1::Request PutRequest(absl::string_view table, const Item& item,
   data::v1::Request request = NewRequest(table, options.timeout);
   request.mutable_put()->set_item(model::EncodeItem(item));
   SetWriteOptions(options, request.mutable_put());
+  SetUnchanged(options.if_version, request);
   return request;
 }
 
@@ -137,6 +139,7 @@ data::v1::Request UpdateRequest(absl::string_view table, const Item& key, absl::
   data::v1::Request request = NewRequest(table, options.timeout);
   request.mutable_update()->set_key(model::EncodeItem(key));
   SetWriteOptions(options, request.mutable_update());
+  SetUnchanged(options.if_version, request);
   request.mutable_update()->mutable_expressions()->set_update(std::string(update));
   return request;
 }
@@ -146,6 +149,7 @@ data::v1::Request DeleteRequest(absl::string_view table, const Item& key,
   data::v1::Request request = NewRequest(table, options.timeout);
   request.mutable_delete_()->set_key(model::EncodeItem(key));
   SetWriteOptions(options, request.mutable_delete_());
+  SetUnchanged(options.if_version, request);
   return request;
 }
 
@@ -187,7 +191,7 @@ data::v1::Request TransactWriteRequest(const std::vector<TransactionAction>& act
   write.set_request_token(options.request_token);
   for (const TransactionAction& action : actions) {
     data::v1::Request& added = *write.add_actions() = ActionRequest(action);
-    if (action.if_version.has_value()) SetUnchanged(*action.if_version, added);
+    SetUnchanged(action.if_version, added);
   }
   return request;
 }
@@ -202,25 +206,6 @@ data::v1::Request TransactGetRequest(const std::vector<TransactionRead>& reads,
         GetRequest(read.table, read.key, {.projection = read.projection, .names = read.names});
   }
   return request;
-}
-
-data::v1::Request CompareAndSetRequest(data::v1::Request write, ReadVersion version) {
-  data::v1::Request request;
-  request.set_timeout_ms(write.timeout_ms());
-  write.clear_timeout_ms();
-  SetUnchanged(version, write);
-  *request.mutable_transact_write()->add_actions() = std::move(write);
-  return request;
-}
-
-absl::StatusOr<WriteResult> CompareAndSetResultOf(const data::v1::Response& response) {
-  const bool has_result = response.error() == data::v1::ERROR_TRANSACTION_CANCELED &&
-                          response.results_size() == 1 &&
-                          response.results(0).error() != data::v1::ERROR_NONE;
-  if (!has_result) return WriteResultOf(response);
-  data::v1::Response result = response.results(0);
-  result.set_id(response.id());
-  return StatusOfResponse(result);
 }
 
 absl::StatusOr<ReadResult> ReadResultOf(const data::v1::Response& response) {

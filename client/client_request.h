@@ -21,10 +21,7 @@ data::v1::Request TransactWriteRequest(const std::vector<TransactionAction>& act
                                        const TransactionOptions& options);
 data::v1::Request TransactGetRequest(const std::vector<TransactionRead>& reads,
                                      std::chrono::milliseconds timeout);
-// Wraps a write in a transaction that requires the item to have `version`.
-data::v1::Request CompareAndSetRequest(data::v1::Request write, ReadVersion version);
 
-absl::StatusOr<WriteResult> CompareAndSetResultOf(const data::v1::Response& response);
 absl::StatusOr<ReadResult> ReadResultOf(const data::v1::Response& response);
 absl::StatusOr<WriteResult> WriteResultOf(const data::v1::Response& response);
 absl::StatusOr<QueryPage> QueryPageOf(const data::v1::Response& response);

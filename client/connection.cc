@@ -10,7 +10,7 @@
 #include "client/cache/page_forms.h"
 #include "client/client_request.h"
 #include "client/credentialed_network.h"
-#include "client/key_value_runtime.h"
+#include "client/key_value/key_value_runtime.h"
 #include "client/read_reports.h"
 #include "client/routing/router.h"
 #include "common/base/check.h"
@@ -19,7 +19,6 @@
 #include "common/net/grpc_network.h"
 #include "common/net/tls/tls_identity.h"
 #include "common/process/resources.h"
-#include "model/codec/key_codec.h"
 
 namespace ringleader {
 namespace client {
@@ -300,30 +299,6 @@ absl::Status Connection::AwaitMap(Duration timeout) {
                        : trouble));
 }
 
-void Connection::GetAsync(absl::string_view table, const Item& key, const ReadOptions& options,
-                          Callback<ReadResult> done) {
-  data::v1::Request request = GetRequest(table, key, options);
-  std::optional<std::string> cached_key;
-  if (cached_ != nullptr && !made_.IsForked()) cached_key = cached_->KeyOf(table, key, options);
-  // A response from the cache has not passed the router, and so has no incarnation.
-  const uint32_t incarnation =
-      cached_key.has_value() ? cached_->keys().IncarnationOf(model::TableInKey(*cached_key)) : 0;
-  auto respond = [incarnation, done = std::move(done)](data::v1::Response response,
-                                                       bool is_watched) mutable {
-    if (response.incarnation() == 0) response.set_incarnation(incarnation);
-    absl::StatusOr<ReadResult> result = ReadResultOf(response);
-    if (result.ok()) result->watched = is_watched;
-    done(std::move(result));
-  };
-  if (!cached_key.has_value()) {
-    return Execute(std::move(request),
-                   [respond = std::move(respond)](data::v1::Response response) mutable {
-                     respond(std::move(response), false);
-                   });
-  }
-  cached_->Read(*std::move(cached_key), options, std::move(request), std::move(respond));
-}
-
 std::optional<ReadResult> Connection::GetFromMemory(absl::string_view table, const Item& key,
                                                     const ReadOptions& options) {
   if (cached_ == nullptr || made_.IsForked()) return std::nullopt;
@@ -349,27 +324,6 @@ std::vector<ClientMetric> Connection::metrics() const {
 CacheStatistics Connection::cache_statistics() const {
   if (cached_ == nullptr) return {};
   return cached_->statistics();
-}
-
-void Connection::Write(data::v1::Request request, const WriteOptions& options,
-                       Callback<WriteResult> done) {
-  if (!options.if_version.has_value() || options.return_values == ReturnValues::kNone ||
-      made_.IsForked()) {
-    return RequestClient::Write(std::move(request), options, std::move(done));
-  }
-  executor_->Post([done = std::move(done)]() mutable {
-    done(MakeError(ErrorKind::kValidation, "a write with if_version cannot have return_values"));
-  });
-}
-
-void Connection::QueryAsync(absl::string_view table, const QueryOptions& options,
-                            Callback<QueryPage> done) {
-  if (cached_ == nullptr || made_.IsForked())
-    return RequestClient::QueryAsync(table, options, std::move(done));
-  cached_->ReadPage(QueryRequest(table, options),
-                    [done = std::move(done)](const data::v1::Response& response) mutable {
-                      done(QueryPageOf(response));
-                    });
 }
 
 void Connection::CallOnTable(absl::string_view method, const std::string& /*table*/,

@@ -11,10 +11,10 @@
 
 #include "client/admin.h"
 #include "client/await.h"
+#include "client/bucket_sender.h"
 #include "client/cache/cached_reads.h"
 #include "client/client_metrics.h"
 #include "client/exit_hook.h"
-#include "client/request_client.h"
 #include "client/routing/map_watcher.h"
 #include "common/base/fork_mark.h"
 #include "common/base/status.h"
@@ -38,7 +38,7 @@ absl::StatusOr<std::unique_ptr<Network>> OpenClientNetwork(ClientOptions options
                                                            bool owns_process,
                                                            std::optional<Duration> ticket_timeout);
 
-class Connection : public RequestClient {
+class Connection : public Client, public BucketSender {
  public:
   // Seams outlive the connection; the network is its own.
   Connection(const RouterOptions& options, std::unique_ptr<Network> network, Threads& threads,
@@ -56,9 +56,28 @@ class Connection : public RequestClient {
 
   void GetAsync(absl::string_view table, const Item& key, const ReadOptions& options,
                 Callback<ReadResult> done) override;
+  void PutAsync(absl::string_view table, const Item& item, const WriteOptions& options,
+                Callback<WriteResult> done) override;
+  void UpdateAsync(absl::string_view table, const Item& key, absl::string_view update,
+                   const WriteOptions& options, Callback<WriteResult> done) override;
+  void RemoveAsync(absl::string_view table, const Item& key, const WriteOptions& options,
+                   Callback<WriteResult> done) override;
   void QueryAsync(absl::string_view table, const QueryOptions& options,
                   Callback<QueryPage> done) override;
+  void ScanAsync(absl::string_view table, const QueryOptions& options,
+                 Callback<QueryPage> done) override;
+  void SearchAsync(absl::string_view table, const SearchOptions& options,
+                   Callback<std::vector<SearchMatch>> done) override;
+  void TransactWriteAsync(const std::vector<TransactionAction>& actions,
+                          const TransactionOptions& options,
+                          Callback<TransactionResult> done) override;
+  void TransactGetAsync(const std::vector<TransactionRead>& reads,
+                        std::chrono::milliseconds timeout,
+                        Callback<std::vector<ReadResult>> done) override;
   void Execute(data::v1::Request request, ResponseCallback done) override;
+  // Sends the requests in parallel, and returns their responses in the same order.
+  void ExecuteAll(std::vector<data::v1::Request> requests,
+                  absl::AnyInvocable<void(std::vector<data::v1::Response>)> done);
   void CallOnTable(absl::string_view method, const std::string& table, bool sets_expiry,
                    const google::protobuf::MessageLite& request,
                    Callback<coordinator::v1::TableResponse> done) override;
@@ -100,7 +119,7 @@ class Connection : public RequestClient {
   std::vector<absl::StatusOr<std::string>> CallEach(const std::vector<std::string>& addresses,
                                                     absl::string_view method, Duration timeout);
 
-  // Sends the requests in parallel, and returns their responses in the same order.
+  // Like ExecuteAll, but waits.
   std::vector<data::v1::Response> ExecuteAndWait(std::vector<data::v1::Request> requests);
 
   // The parts for a program that runs its own tasks on the executor. Only those tasks may use the
@@ -118,8 +137,7 @@ class Connection : public RequestClient {
 
   void CheckMayWait() const override;
   absl::Status CheckProcess() const;  // kUnavailable: in a child that was forked since
-  void Write(data::v1::Request request, const WriteOptions& options,
-             Callback<WriteResult> done) override;
+  void Write(data::v1::Request request, Callback<WriteResult> done);
   key_value::Runtime* key_value_runtime() override { return key_value_.get(); }
   void Abandon();
   void CloseRouter(absl::AnyInvocable<void(bool)> done, int rounds = 0);

@@ -1,5 +1,5 @@
 # The gRPC services for items and buckets, and the router and cache that the other protocols use.
-file(GLOB sources CONFIGURE_DEPENDS data/*.cc grpc/*.cc key_value/*.cc workers/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS calls/*.cc data/*.cc grpc/*.cc key_value/*.cc workers/*.cc)
 ringleader_library(data_door SOURCES ${sources} DEPS ringleader::handles ringleader::data_server)
 
 find_package(ZLIB REQUIRED)

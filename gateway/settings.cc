@@ -79,6 +79,7 @@ uint64_t GatewaySettings::CacheBytes() const {
 
 GrpcNetworkOptions GatewaySettings::Scale(GrpcNetworkOptions network) const {
   network.server_threads = static_cast<int>((Threads() + 1) / 2);
+  network.arriving_bytes_max = std::max<uint64_t>(MemoryBudget(memory_bytes) / 2, 96 << 20);
   return network;
 }
 

@@ -1,5 +1,5 @@
 // The key attributes of a bucket, which servers know too. They are a stored format
-// (client/bucket_format.h).
+// (client/key_value/bucket_format.h).
 #ifndef RINGLEADER_MODEL_BUCKET_KEYS_H_
 #define RINGLEADER_MODEL_BUCKET_KEYS_H_
 

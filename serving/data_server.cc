@@ -20,8 +20,19 @@ namespace ringleader::serving {
 namespace {
 
 constexpr uint32_t kStreamRetryAfterMs = 20;
-constexpr uint64_t kAnswerBytes = 256;  // in memory, beside what it holds
+constexpr uint32_t kShortDeadlineMs = 10'000;  // a request without a timeout gets as long
+constexpr uint64_t kAnswerBytes = 256;         // in memory, beside what it holds
 constexpr uint64_t kSmallAnswerBytes = 64 << 10;
+// The budget has a lock, so it counts the answers of a stream in steps.
+constexpr uint64_t kUnreadStepBytes = 16 << 10;
+
+// Returns null without a budget.
+std::unique_ptr<flow::ByteBudget::Reader> ReaderOf(const DataServerOptions& options,
+                                                   const IncomingCall& incoming) {
+  if (options.budget == nullptr) return nullptr;
+  return std::make_unique<flow::ByteBudget::Reader>(options.budget, incoming.peer,
+                                                    [call = incoming.call] { call->Cancel(); });
+}
 
 uint64_t BytesOf(const data::v1::Response& answer) { return answer.ByteSizeLong() + kAnswerBytes; }
 
@@ -87,8 +98,11 @@ void UnderTraceId(uint64_t trace_id, data::v1::Response& response, const auto& r
 // `flushing_`: a frame is being sent, or a flush is posted; either takes what has gathered.
 class DataServer::Stream : public std::enable_shared_from_this<Stream> {
  public:
-  Stream(std::shared_ptr<Call> call, const DataServerOptions& options, std::shared_ptr<Held> held)
-      : call_(std::move(call)), options_(options), held_(std::move(held)) {}
+  Stream(const IncomingCall& incoming, const DataServerOptions& options, std::shared_ptr<Held> held)
+      : call_(incoming.call),
+        options_(options),
+        held_(std::move(held)),
+        reader_(ReaderOf(options, incoming)) {}
   // Requests that were destroyed without an answer hold their place until now.
   ~Stream() {
     held_->request_bytes -= bytes_;
@@ -116,6 +130,7 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
   // no room are to be asked again: all may come at once, and the peer not be slow.
   void Send(data::v1::Response response, uint64_t bytes, bool is_read) {
     bool overflow = false;
+    const bool has_room = reader_ == nullptr || reader_->MakeRoom();
     {
       MutexLock lock(mutex_);
       if (bytes > 0) {
@@ -124,7 +139,7 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
         held_->request_bytes -= bytes;
       }
       if (ended_) return;
-      const bool is_crowded = held_->answer_bytes > options_.all_answers_bytes_max;
+      const bool is_crowded = !has_room || held_->answer_bytes > options_.all_answers_bytes_max;
       const uint64_t answers_max = options_.answers_bytes_max / (is_crowded ? 64 : 1);
       // One alone always goes: a page may be larger than a crowded server's share.
       const bool is_refused =
@@ -140,6 +155,7 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
           2 * options_.answers_bytes_max / (is_crowded && !is_refused ? 8 : 1);
       overflow = (answers_.size() > 1 && answers_bytes_ > ends_above) ||
                  (is_refused && answers_.size() > 2 * options_.stream_requests_max);
+      CountUnread();
       if (!overflow && !flushing_) FlushSoon();
       if (overflow) ended_ = true;
       FinishIfDone();
@@ -150,6 +166,8 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
   void Idle() {
     MutexLock lock(mutex_);
     flushing_ = false;
+    frame_bytes_ = 0;
+    CountUnread();
     if (!ended_ && !answers_.empty()) SendFrame();
     FinishIfDone();
   }
@@ -167,9 +185,16 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
     ended_ = true;
     answers_.clear();
     held_->answer_bytes -= std::exchange(answers_bytes_, 0);
+    frame_bytes_ = 0;
+    CountUnread();
   }
 
  private:
+  void CountUnread() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const uint64_t bytes = (answers_bytes_ + frame_bytes_) / kUnreadStepBytes * kUnreadStepBytes;
+    if (reader_ != nullptr && std::exchange(counted_bytes_, bytes) != bytes) reader_->Set(bytes);
+  }
+
   // An executor that stops before the flush runs is one of a process that ends.
   void FlushSoon() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     Executor* const executor = Executor::Current();
@@ -196,6 +221,7 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
       answers_.pop_front();
     }
     flushing_ = true;
+    frame_bytes_ = frame_bytes;
     // Refused only when the call has ended: nobody waits for the answers any more.
     if (!call_->Send(frame.SerializeAsString())) ended_ = true;
   }
@@ -203,7 +229,10 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
   const std::shared_ptr<Call> call_;
   const DataServerOptions options_;
   const std::shared_ptr<Held> held_;
+  const std::unique_ptr<flow::ByteBudget::Reader> reader_;
   Mutex mutex_;
+  uint64_t frame_bytes_ ABSL_GUARDED_BY(mutex_) = 0;    // of the frame that is being sent
+  uint64_t counted_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // by `reader_`
   std::deque<data::v1::Response> answers_ ABSL_GUARDED_BY(mutex_);
   uint64_t answers_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t requests_ ABSL_GUARDED_BY(mutex_) = 0;
@@ -219,7 +248,7 @@ class DataServer::ExchangeHandler : public CallHandler {
       : server_(server),
         guard_(access::CallGuard::For(server.options_.authorizer, incoming)),
         call_(incoming.call),
-        stream_(std::make_shared<Stream>(call_, server.options_, server.held_)) {}
+        stream_(std::make_shared<Stream>(incoming, server.options_, server.held_)) {}
 
   void OnMessage(std::string message) override {
     if (!FitsFrame(message, server_.options_)) {
@@ -253,19 +282,24 @@ class DataServer::ExchangeHandler : public CallHandler {
                             });
                             stream->Send(std::move(response), bytes, is_read);
                           }});
+      requests.back().has_left = has_left_;
     }
     server_.handle_(KeepAuthorized(guard_.get(), std::move(requests)));
   }
 
   void OnSendIdle() override { stream_->Idle(); }
   void OnPeerFinished() override { stream_->PeerFinished(); }
-  void OnEnd(const absl::Status&) override { stream_->Close(); }
+  void OnEnd(const absl::Status&) override {
+    *has_left_ = true;
+    stream_->Close();
+  }
 
  private:
   DataServer& server_;
   const std::shared_ptr<access::CallGuard> guard_;  // null: the caller is trusted
   const std::shared_ptr<Call> call_;
   const std::shared_ptr<Stream> stream_;
+  const std::shared_ptr<std::atomic<bool>> has_left_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 class DataServer::ExecuteHandler : public CallHandler {
@@ -274,7 +308,8 @@ class DataServer::ExecuteHandler : public CallHandler {
       : server_(server),
         guard_(access::CallGuard::For(server.options_.authorizer, incoming)),
         call_(incoming.call),
-        waits_(std::make_shared<Waiting>(server.held_)) {}
+        timeout_(incoming.timeout),
+        waits_(std::make_shared<Waiting>(server.held_, ReaderOf(server.options_, incoming))) {}
 
   void OnMessage(std::string message) override {
     DataRequest pending;
@@ -287,6 +322,12 @@ class DataServer::ExecuteHandler : public CallHandler {
       return;
     }
     pending.received = server_.clock_.Now();
+    pending.has_left = {waits_, &waits_->has_left};
+    // The deadline of the call may come before the request's own.
+    const uint64_t left_ms = std::chrono::ceil<std::chrono::milliseconds>(timeout_).count();
+    const uint32_t own_ms = pending.request.timeout_ms();
+    if (left_ms != 0 && left_ms < (own_ms == 0 ? kShortDeadlineMs : own_ms))
+      pending.request.set_timeout_ms(static_cast<uint32_t>(left_ms));
     pending.respond =
         [&server = server_, call = call_, received = pending.received, waits = waits_,
          trace_id = pending.request.trace_id(), is_read = IsRead(pending.request),
@@ -299,7 +340,9 @@ class DataServer::ExecuteHandler : public CallHandler {
           // from reading.
           const uint64_t answers_max = server.options_.all_answers_bytes_max *
                                        (BytesOf(response) > kSmallAnswerBytes ? 1 : 2);
-          if (is_read && waits->held->answer_bytes > answers_max) {
+          if (is_read && (waits->held->answer_bytes > answers_max ||
+                          (BytesOf(response) > kUnreadStepBytes && waits->reader != nullptr &&
+                           !waits->reader->MakeRoom()))) {
             response = Full(response.id(), "too many bytes of answers wait to be sent");
           }
           waits->Hold(BytesOf(response));
@@ -310,24 +353,29 @@ class DataServer::ExecuteHandler : public CallHandler {
     requests.push_back(std::move(pending));
     server_.handle_(KeepAuthorized(guard_.get(), std::move(requests)));
   }
-  void OnEnd(const absl::Status&) override {}
+  void OnEnd(const absl::Status&) override { waits_->has_left = true; }
 
  private:
   // An answer counts until its call has ended: its caller may not read it.
   struct Waiting {
-    explicit Waiting(std::shared_ptr<Held> all) : held(std::move(all)) {}
+    Waiting(std::shared_ptr<Held> all, std::unique_ptr<flow::ByteBudget::Reader> own)
+        : held(std::move(all)), reader(std::move(own)) {}
     ~Waiting() { held->answer_bytes -= bytes; }
     void Hold(uint64_t more) {
       bytes += more;
       held->answer_bytes += more;
+      if (reader != nullptr && more > kUnreadStepBytes) reader->Set(more);
     }
     const std::shared_ptr<Held> held;
+    const std::unique_ptr<flow::ByteBudget::Reader> reader;
     std::atomic<uint64_t> bytes = 0;
+    std::atomic<bool> has_left = false;
   };
 
   DataServer& server_;
   const std::shared_ptr<access::CallGuard> guard_;  // null: the caller is trusted
   const std::shared_ptr<Call> call_;
+  const Duration timeout_;
   const std::shared_ptr<Waiting> waits_;
   bool asked_ = false;
 };

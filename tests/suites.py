@@ -147,6 +147,7 @@ SUITES = [
            "git packaging go java haproxy", reads_whole_tree=True),
     folder("sdk_cache", "The cache of the SDKs for Python, JavaScript, Go and Java", "git packaging go java prometheus",
            without=SDK_CACHE_DEPTH, reads_whole_tree=True),
+    folder("calls", "Each rule of the gateways against each interface: memory, slow readers, departures, retries"),
     folder("throttling", "Each path of the DynamoDB API reports a throttled step at once", only="paths"),
     folder("access", "Authentication, policies, MFA and the audit trail, on every path"),
     folder("standalone", "`ringleader start`, and tables from templates"),

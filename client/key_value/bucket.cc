@@ -1,49 +1,24 @@
-// Opens buckets, and reads and writes their single keys.
+// Opens buckets, and gives BucketHandle the calls on single keys.
 #include "ringleader/bucket.h"
 
 #include "client/client_request.h"
+#include "client/key_value/bucket_calls.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value/handles.h"
 #include "client/key_value/open_table.h"
 #include "client/key_value/subscription.h"
-#include "client/table/error_hints.h"
 
 namespace ringleader {
 
 using key_value::BucketItem;
-using key_value::ForKey;
-using key_value::Handles;
-using key_value::InBucket;
 
-namespace {
+BucketHandle::BucketHandle(Client& client, const key_value::OpenedTable& opened)
+    : client_(&client),
+      opened_(std::make_shared<const key_value::OpenedTable>(opened)),
+      runtime_(&opened.runtime()) {}
 
-template <typename Done>
-Callback<WriteResult> ReportWrite(const BucketHandle& bucket, absl::string_view key,
-                                  std::optional<ReadVersion> version, Done done) {
-  return [bucket, name = std::string(key), version,
-          reply = std::move(done)](const absl::StatusOr<WriteResult>& result) {
-    absl::Status status = result.status();
-    if (KindOf(status) == ErrorKind::kConditionFailed)
-      status = client::WithErrorMessage(status, key_value::FailedCondition(name, version));
-    reply(ForKey(bucket, name, status));
-  };
-}
+const std::string& BucketHandle::name() const { return opened_->name(); }
 
-WriteOptions OptionsOfWrite(std::optional<ReadVersion> version, const Clock& clock) {
-  return version.has_value() ? key_value::RequireVersion(*version, clock) : WriteOptions();
-}
-
-BucketHandle::Found EntryOf(Item item, ReadVersion version) {
-  return std::optional(BucketEntry{key_value::TakeBucketValue(item), version});
-}
-
-BucketHandle::Found LiveEntryOf(Item* item, ReadVersion version, const Clock& clock) {
-  if (item == nullptr || key_value::MillisToExpiry(*item, key_value::kBucketExpiry, clock) <= 0)
-    return std::optional<BucketEntry>();
-  return EntryOf(std::move(*item), version);
-}
-
-}  // namespace
+bool BucketHandle::is_ordered() const { return opened_->is_ordered(); }
 
 absl::StatusOr<BucketHandle> Client::OpenBucket(absl::string_view name) {
   return OpenBucket(name, BucketOptions());
@@ -54,28 +29,25 @@ absl::StatusOr<BucketHandle> Client::OpenBucket(absl::string_view name,
   ASSIGN_OR_RETURN(const key_value::OpenedTable table,
                    key_value::OpenTable(*this, name, key_value::BucketShape(options.ordered),
                                         /*may_create=*/true));
-  return BucketHandle(Table(name), *table.runtime, table.has_sort_key);
+  return BucketHandle(*this, table);
 }
 
 absl::StatusOr<BucketHandle> Client::OpenExistingBucket(absl::string_view name) {
   ASSIGN_OR_RETURN(
       const key_value::OpenedTable table,
       key_value::OpenTable(*this, name, key_value::BucketShape(false), /*may_create=*/false));
-  return BucketHandle(Table(name), *table.runtime, table.has_sort_key);
+  return BucketHandle(*this, table);
 }
 
 BucketHandle::Found BucketHandle::Get(absl::string_view key) const {
-  absl::StatusOr<ReadResult> read = Handles::ClientOf(table_).Get(name(), BucketItem(*this, key));
-  if (!read.ok()) return ForKey(*this, key, read.status());
-  return LiveEntryOf(read->found ? &read->item : nullptr, read->version(), runtime_->clock());
+  return key_value::EntryOfRead(*opened_, key, client_->Get(name(), BucketItem(*opened_, key)));
 }
 
 Future<BucketHandle::Found> BucketHandle::GetAsync(absl::string_view key) const {
-  return table_.GetVersionedAsync(BucketItem(*this, key))
-      .Then([bucket = *this, asked = std::string(key),
-             &clock = runtime_->clock()](absl::StatusOr<Versioned<Item>> read) -> Found {
-        if (!read.ok()) return ForKey(bucket, asked, read.status());
-        return LiveEntryOf(read->item ? &*read->item : nullptr, read->version, clock);
+  return client_->Table(name())
+      .StartRead(BucketItem(*opened_, key), {})
+      .Then([bucket = opened_, asked = std::string(key)](absl::StatusOr<ReadResult> read) {
+        return key_value::EntryOfRead(*bucket, asked, std::move(read));
       });
 }
 
@@ -86,17 +58,7 @@ absl::Status BucketHandle::Put(absl::string_view key, absl::string_view value,
 
 Future<absl::Status> BucketHandle::PutAsync(absl::string_view key, absl::string_view value,
                                             const BucketPutOptions& options) const {
-  absl::Status valid = key_value::CheckBucketValue(value, options.ttl);
-  if (options.if_absent && options.if_version.has_value())
-    valid.Update(key_value::InvalidForBucket("set either if_absent or if_version"));
-  if (!valid.ok()) return Future<absl::Status>::Ready(InBucket(*this, valid));
-  const Clock& clock = runtime_->clock();
-  const std::optional<ReadVersion> version = options.if_absent ? ReadVersion() : options.if_version;
-  return Future<absl::Status>::Start([&](auto done) {
-    Handles::ClientOf(table_).PutAsync(name(), BucketItem(*this, key, value, options.ttl, clock),
-                                       OptionsOfWrite(version, clock),
-                                       ReportWrite(*this, key, version, std::move(done)));
-  });
+  return key_value::PutKey(*opened_, key, value, options);
 }
 
 absl::Status BucketHandle::Delete(absl::string_view key,
@@ -106,11 +68,7 @@ absl::Status BucketHandle::Delete(absl::string_view key,
 
 Future<absl::Status> BucketHandle::DeleteAsync(absl::string_view key,
                                                std::optional<ReadVersion> if_version) const {
-  return Future<absl::Status>::Start([&](auto done) {
-    Handles::ClientOf(table_).RemoveAsync(name(), BucketItem(*this, key),
-                                          OptionsOfWrite(if_version, runtime_->clock()),
-                                          ReportWrite(*this, key, if_version, std::move(done)));
-  });
+  return key_value::DeleteKey(*opened_, key, if_version);
 }
 
 absl::Status BucketHandle::Touch(absl::string_view key, std::chrono::milliseconds ttl) const {
@@ -119,15 +77,7 @@ absl::Status BucketHandle::Touch(absl::string_view key, std::chrono::millisecond
 
 Future<absl::Status> BucketHandle::TouchAsync(absl::string_view key,
                                               std::chrono::milliseconds ttl) const {
-  if (const absl::Status valid = key_value::CheckBucketValue("", ttl); !valid.ok())
-    return Future<absl::Status>::Ready(InBucket(*this, valid));
-  WriteOptions options = key_value::RequirePresence(runtime_->clock());
-  if (ttl.count() > 0) options.values.Set(":end", key_value::ExpiryAfter(ttl, runtime_->clock()));
-  return Future<absl::Status>::Start([&](auto done) {
-    Handles::ClientOf(table_).UpdateAsync(
-        name(), BucketItem(*this, key), ttl.count() > 0 ? "SET expires = :end" : "REMOVE expires",
-        options, ReportWrite(*this, key, std::nullopt, std::move(done)));
-  });
+  return key_value::TouchKey(*opened_, key, ttl);
 }
 
 std::vector<BucketHandle::Found> BucketHandle::BatchGet(
@@ -160,12 +110,14 @@ Future<std::vector<absl::Status>> BucketHandle::BatchWriteAsync(
 WatchHandle BucketHandle::Watch(absl::string_view key,
                                 WatchCallback<std::optional<BucketEntry>> callback) const {
   return WatchHandle(key_value::Subscribe(
-      *runtime_, client::GetRequest(name(), BucketItem(*this, key), {}), key_value::kBucketExpiry,
-      [bucket = *this, asked = std::string(key),
+      *runtime_, client::GetRequest(name(), BucketItem(*opened_, key), {}),
+      key_value::kBucketExpiry,
+      [bucket = opened_, asked = std::string(key),
        report = std::move(callback)](const absl::StatusOr<key_value::Snapshot>& read) {
-        if (!read.ok()) return report(ForKey(bucket, asked, read.status()));
+        if (!read.ok()) return report(key_value::ForKey(*bucket, asked, read.status()));
         if (read->items.empty()) return report(std::optional<BucketEntry>());
-        report(EntryOf(read->items.front(), read->version));
+        Item item = read->items.front();
+        report(std::optional(BucketEntry{key_value::TakeBucketValue(item), read->version}));
       }));
 }
 

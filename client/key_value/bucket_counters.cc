@@ -3,8 +3,9 @@
 #include <charconv>
 #include <limits>
 
+#include "client/key_value/bucket_calls.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value_runtime.h"
+#include "client/key_value/key_value_runtime.h"
 #include "common/probes/mutants.h"
 
 namespace ringleader {
@@ -78,20 +79,20 @@ absl::StatusOr<CounterWrite> NextCounterWrite(const CounterChange& change,
   return write;
 }
 
-Future<absl::StatusOr<int64_t>> IncrementCounter(BucketHandle bucket, TableHandle table,
-                                                 const Clock& clock, std::string key,
+Future<absl::StatusOr<int64_t>> IncrementCounter(OpenedTable bucket, std::string key,
                                                  CounterChange change) {
   const Attributes item(BucketItem(bucket, key));
   const Attributes no_values;
   std::optional<Item> found;
   for (int attempt = 0; attempt < kIncrementAttemptsMax; ++attempt) {
-    const absl::StatusOr<CounterWrite> write = NextCounterWrite(change, found, clock);
+    const absl::StatusOr<CounterWrite> write =
+        NextCounterWrite(change, found, bucket.runtime().clock());
     if (!write.ok()) {
       co_return InBucket(
           bucket, InvalidForBucket("the value of the key ", key, " ", write.status().message()));
     }
-    auto sent = table.UpdateAsync(item, write->update, no_values, write->options);
-    const TableHandle::Written written = co_await sent;
+    auto sent = bucket.UpdateAsync(item, write->update, no_values, write->options);
+    const OpenedTable::Written written = co_await sent;
     if (written.ok()) {
       if (const std::optional<int64_t> sum = CounterIn(written->item)) co_return *sum;
       co_return InBucket(bucket, MakeError(ErrorKind::kUnknownOutcome,
@@ -110,6 +111,14 @@ Future<absl::StatusOr<int64_t>> IncrementCounter(BucketHandle bucket, TableHandl
 }
 
 }  // namespace
+
+Future<absl::StatusOr<int64_t>> IncrementKey(const OpenedTable& bucket, absl::string_view key,
+                                             int64_t by, std::chrono::milliseconds ttl) {
+  if (const absl::Status valid = CheckBucketValue("", ttl); !valid.ok())
+    return Future<absl::StatusOr<int64_t>>::Ready(InBucket(bucket, valid));
+  return IncrementCounter(bucket, std::string(key), {by, ttl});
+}
+
 }  // namespace key_value
 
 absl::StatusOr<int64_t> BucketHandle::Increment(absl::string_view key, int64_t by,
@@ -119,9 +128,7 @@ absl::StatusOr<int64_t> BucketHandle::Increment(absl::string_view key, int64_t b
 
 Future<absl::StatusOr<int64_t>> BucketHandle::IncrementAsync(absl::string_view key, int64_t by,
                                                              std::chrono::milliseconds ttl) const {
-  if (const absl::Status valid = key_value::CheckBucketValue("", ttl); !valid.ok())
-    return Future<absl::StatusOr<int64_t>>::Ready(key_value::InBucket(*this, valid));
-  return key_value::IncrementCounter(*this, table_, runtime_->clock(), std::string(key), {by, ttl});
+  return key_value::IncrementKey(*opened_, key, by, ttl);
 }
 
 }  // namespace ringleader

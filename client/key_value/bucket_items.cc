@@ -1,7 +1,7 @@
 #include "client/key_value/bucket_items.h"
 
+#include "client/key_value/watched_reads.h"
 #include "client/table/error_hints.h"
-#include "client/watched_reads.h"
 #include "common/probes/mutants.h"
 #include "model/item_codec.h"
 
@@ -14,7 +14,7 @@ constexpr std::chrono::years kBucketTtlMax{100};
 
 }  // namespace
 
-Item BucketItem(const BucketHandle& bucket, absl::string_view key) {
+Item BucketItem(const OpenedTable& bucket, absl::string_view key) {
   Item item;
   if (bucket.is_ordered())
     item.Set(kBucketPartition, AttributeValue::String(kBucketPartitionValue));
@@ -22,7 +22,7 @@ Item BucketItem(const BucketHandle& bucket, absl::string_view key) {
   return item;
 }
 
-Item BucketItem(const BucketHandle& bucket, absl::string_view key, absl::string_view value,
+Item BucketItem(const OpenedTable& bucket, absl::string_view key, absl::string_view value,
                 std::chrono::milliseconds ttl, const Clock& clock) {
   Item item = BucketItem(bucket, key);
   item.Set(kBucketValue, AttributeValue::Binary(std::string(value)));
@@ -68,7 +68,7 @@ std::string FailedCondition(absl::string_view key, std::optional<ReadVersion> ve
                       version == ReadVersion() ? " exists already" : " has changed; read it again");
 }
 
-absl::Status CheckBucketKey(const BucketHandle& bucket, absl::string_view key,
+absl::Status CheckBucketKey(const OpenedTable& bucket, absl::string_view key,
                             absl::string_view what) {
   const size_t bytes_max = bucket.is_ordered() ? kOrderedKeyBytesMax : kHashedKeyBytesMax;
   if (key.empty()) return InvalidForBucket("the ", what, " is empty; it needs at least one byte");
@@ -90,7 +90,7 @@ absl::Status CheckBucketValue(absl::string_view value, std::chrono::milliseconds
   return absl::OkStatus();
 }
 
-absl::Status InBucket(const BucketHandle& bucket, const absl::Status& error) {
+absl::Status InBucket(const OpenedTable& bucket, const absl::Status& error) {
   if (error.ok()) return error;
   absl::string_view cause = error.message();
   if (KindOf(error) == ErrorKind::kTableNotFound)
@@ -99,7 +99,7 @@ absl::Status InBucket(const BucketHandle& bucket, const absl::Status& error) {
 }
 
 // Keys are checked only after an error, which keeps a cache hit fast.
-absl::Status ForKey(const BucketHandle& bucket, absl::string_view key, const absl::Status& error) {
+absl::Status ForKey(const OpenedTable& bucket, absl::string_view key, const absl::Status& error) {
   absl::Status cause;
   if (KindOf(error) == ErrorKind::kValidation) cause = CheckBucketKey(bucket, key);
   return InBucket(bucket, cause.ok() ? error : cause);

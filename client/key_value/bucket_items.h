@@ -7,7 +7,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "client/bucket_format.h"
+#include "client/key_value/bucket_format.h"
+#include "client/key_value/opened_table.h"
 #include "common/env/clock.h"
 #include "ringleader/bucket.h"
 
@@ -18,8 +19,8 @@ inline constexpr const char* kHasExpired = "expires BETWEEN :oldest AND :now";
 inline constexpr size_t kTransactionKeysMax = 100;
 
 // Returns the key attributes of an item.
-Item BucketItem(const BucketHandle& bucket, absl::string_view key);
-Item BucketItem(const BucketHandle& bucket, absl::string_view key, absl::string_view value,
+Item BucketItem(const OpenedTable& bucket, absl::string_view key);
+Item BucketItem(const OpenedTable& bucket, absl::string_view key, absl::string_view value,
                 std::chrono::milliseconds ttl, const Clock& clock);
 AttributeValue ExpiryAfter(std::chrono::milliseconds ttl, const Clock& clock);
 
@@ -36,12 +37,12 @@ absl::Status InvalidForBucket(const Parts&... parts) {
   return MakeError(ErrorKind::kValidation, absl::StrCat(parts...));
 }
 // `what` is "key" or "prefix".
-absl::Status CheckBucketKey(const BucketHandle& bucket, absl::string_view key,
+absl::Status CheckBucketKey(const OpenedTable& bucket, absl::string_view key,
                             absl::string_view what = "key");
 absl::Status CheckBucketValue(absl::string_view value, std::chrono::milliseconds ttl);
 // These add the bucket's name to an error. The second also explains an invalid key.
-absl::Status InBucket(const BucketHandle& bucket, const absl::Status& error);
-absl::Status ForKey(const BucketHandle& bucket, absl::string_view key, const absl::Status& error);
+absl::Status InBucket(const OpenedTable& bucket, const absl::Status& error);
+absl::Status ForKey(const OpenedTable& bucket, absl::string_view key, const absl::Status& error);
 
 }  // namespace ringleader::key_value
 

@@ -4,8 +4,9 @@
 
 #include "client/client_request.h"
 #include "client/errors.h"
+#include "client/key_value/bucket_calls.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value/handles.h"
+#include "client/key_value/opened_table.h"
 #include "client/key_value/stamped_scan.h"
 #include "common/probes/mutants.h"
 #include "model/item_codec.h"
@@ -22,7 +23,7 @@ constexpr int kWholeReadsMax = 4;
 // Writes that are faster than the reader would keep it from ever reaching the newest change.
 constexpr int kPagesOfChangesMax = 256;
 
-absl::Status CheckPrefix(const BucketHandle& bucket, absl::string_view prefix) {
+absl::Status CheckPrefix(const OpenedTable& bucket, absl::string_view prefix) {
   return prefix.empty() ? absl::OkStatus() : CheckBucketKey(bucket, prefix, "prefix");
 }
 
@@ -42,15 +43,15 @@ QueryOptions ReadOfValidPrefix(bool is_ordered, absl::string_view prefix) {
   return read;
 }
 
-absl::StatusOr<QueryOptions> ReadOfPrefix(const BucketHandle& bucket, absl::string_view prefix) {
+absl::StatusOr<QueryOptions> ReadOfPrefix(const OpenedTable& bucket, absl::string_view prefix) {
   RETURN_IF_ERROR(CheckPrefix(bucket, prefix));
   return ReadOfValidPrefix(bucket.is_ordered(), prefix);
 }
 
-std::shared_ptr<PageCursor> CursorOf(const BucketHandle& bucket,
+std::shared_ptr<PageCursor> CursorOf(Client& client, const OpenedTable& bucket,
                                      absl::StatusOr<QueryOptions> read) {
   return std::make_shared<PageCursor>(
-      Handles::ClientOf(bucket), bucket.name(),
+      client, bucket.name(),
       bucket.is_ordered() ? PageCursor::Kind::kQuery : PageCursor::Kind::kScan, std::move(read));
 }
 
@@ -85,15 +86,16 @@ struct CollectedEntries {
 
 // The first page of an ordered bucket may come from the cache. Servers of release 0.12 can only
 // scan a hashed bucket, and the result says so.
-Future<absl::StatusOr<BucketEntries>> CollectEntries(BucketHandle bucket, std::string prefix,
-                                                     const Clock& clock) {
+Future<absl::StatusOr<BucketEntries>> CollectEntries(Client* client, OpenedTable bucket,
+                                                     std::string prefix, const Clock& clock) {
   if (!bucket.is_ordered()) {
     auto scan = ScanOneState(bucket, prefix, {}, [](uint64_t, Duration) { return false; });
     absl::StatusOr<ScannedPart> scanned = co_await scan;
     if (scanned.ok()) co_return BucketEntries{std::move(scanned->values), true, {}};
     if (!absl::IsUnimplemented(scanned.status())) co_return scanned.status();
   }
-  const std::shared_ptr<PageCursor> cursor = CursorOf(bucket, ReadOfPrefix(bucket, prefix));
+  const std::shared_ptr<PageCursor> cursor =
+      CursorOf(*client, bucket, ReadOfPrefix(bucket, prefix));
   CollectedEntries collected;
   while (cursor->has_more()) {
     auto next = cursor->NextAsync();
@@ -111,15 +113,10 @@ Future<absl::StatusOr<BucketEntries>> CollectEntries(BucketHandle bucket, std::s
   co_return BucketEntries{std::move(collected.values), bucket.is_ordered(), {}};
 }
 
-Future<data::v1::Response> ExecuteIn(const BucketHandle& bucket, const data::v1::Request& request) {
-  return Future<data::v1::Response>::Start(
-      [&](auto done) { Handles::ClientOf(bucket).Execute(request, std::move(done)); });
-}
-
 // The first page has a position. After the last one, the keys that were written since that position
 // are read again, until a response reaches the newest write. All keys are current at that moment.
 Future<absl::StatusOr<BucketEntries>> JoinPages(
-    BucketHandle bucket, std::string prefix, std::function<absl::Status(uint64_t bytes)> may_hold) {
+    OpenedTable bucket, std::string prefix, std::function<absl::Status(uint64_t bytes)> may_hold) {
   absl::StatusOr<data::v1::Request> request = WatchedPrefix(bucket, prefix);
   if (!request.ok()) co_return InBucket(bucket, request.status());
   request->set_wants_time(true);
@@ -128,7 +125,7 @@ Future<absl::StatusOr<BucketEntries>> JoinPages(
   CollectedEntries collected;
   for (int reads = 0, changes = 0; reads <= kWholeReadsMax && changes <= kPagesOfChangesMax;) {
     const bool has_position = query.exclusive_start_key().empty();
-    auto sent = ExecuteIn(bucket, *request);
+    auto sent = bucket.Send(*request);
     const data::v1::Response response = co_await sent;
     const data::v1::Page& page = response.page();
     if (has_position) *query.mutable_since() = page.position();
@@ -137,7 +134,7 @@ Future<absl::StatusOr<BucketEntries>> JoinPages(
       ++reads;
     }
     changes += page.only_changes() ? 1 : 0;
-    absl::Status added = collected.AddPage(response, Handles::RuntimeOf(bucket).clock());
+    absl::Status added = collected.AddPage(response, bucket.runtime().clock());
     if (added.ok()) added = may_hold(collected.bytes);
     if (!added.ok()) co_return InBucket(bucket, added);
     query.set_exclusive_start_key(page.last_evaluated_key());
@@ -151,9 +148,14 @@ Future<absl::StatusOr<BucketEntries>> JoinPages(
                                        "were too frequent; read a longer prefix, or try again"));
 }
 
-Future<std::vector<absl::Status>> DeleteListedKeys(const BucketHandle& bucket,
+Future<std::vector<absl::Status>> DeleteListedKeys(const OpenedTable& bucket,
                                                    const std::vector<std::string>& keys) {
-  if (!bucket.is_ordered()) return bucket.BatchWriteAsync({}, keys);
+  if (!bucket.is_ordered()) {
+    std::vector<Future<absl::Status>> deletes;
+    deletes.reserve(keys.size());
+    for (const std::string& key : keys) deletes.push_back(DeleteKey(bucket, key));
+    return WhenAll(std::move(deletes));
+  }
   BucketTransaction transaction = bucket.NewTransaction();
   for (const std::string& key : keys) transaction.Delete(key);
   return transaction.CommitAsync().Then(
@@ -169,15 +171,20 @@ absl::Status AfterDeletes(uint64_t deleted, const absl::Status& error) {
 }
 
 // A page of large values has few keys, so a batch may span several pages.
-Future<absl::StatusOr<uint64_t>> DeleteKeysOf(BucketHandle bucket, ItemRange<BucketKey> listed) {
+Future<absl::StatusOr<uint64_t>> DeleteKeysOf(OpenedTable bucket, std::string prefix) {
   uint64_t deleted = 0;
   std::vector<std::string> waiting;
-  while (listed.has_more_pages() || !waiting.empty()) {
-    if (listed.has_more_pages() && waiting.size() < kTransactionKeysMax) {
-      auto next = listed.NextPageAsync();
-      const absl::StatusOr<std::vector<BucketKey>> page = co_await next;
-      if (!page.ok()) co_return AfterDeletes(deleted, InBucket(bucket, page.status()));
-      for (const BucketKey& each : *page) waiting.push_back(each.key);
+  std::string last_key;
+  for (bool has_more = true; has_more || !waiting.empty();) {
+    if (has_more && waiting.size() < kTransactionKeysMax) {
+      auto next = Future<absl::StatusOr<PrefixPage>>::Start([&](auto done) {
+        ReadPrefixPage(bucket, prefix, /*keys_only=*/true, last_key, std::move(done));
+      });
+      const absl::StatusOr<PrefixPage> page = co_await next;
+      if (!page.ok()) co_return AfterDeletes(deleted, page.status());
+      for (const auto& entry : page->entries) waiting.push_back(entry.first);
+      last_key = page->last_key;
+      has_more = !last_key.empty();
       continue;
     }
     const size_t kept = waiting.size() - std::min(waiting.size(), kTransactionKeysMax);
@@ -215,7 +222,7 @@ absl::StatusOr<PrefixPage> PrefixPageOf(absl::StatusOr<QueryPage> read, const Cl
   return page;
 }
 
-void ReadPrefixPage(const BucketHandle& bucket, absl::string_view prefix, bool keys_only,
+void ReadPrefixPage(const OpenedTable& bucket, absl::string_view prefix, bool keys_only,
                     absl::string_view after, Callback<PrefixPage> done) {
   absl::StatusOr<QueryOptions> read = ReadOfPrefix(bucket, prefix);
   if (!read.ok()) return done(InBucket(bucket, read.status()));
@@ -224,21 +231,28 @@ void ReadPrefixPage(const BucketHandle& bucket, absl::string_view prefix, bool k
     read->projection = absl::StrCat("#key, ", kBucketExpiry);
     if (prefix.empty()) read->names.emplace_back("#key", kBucketKey);
   }
-  auto take = [bucket, reply = std::move(done)](absl::StatusOr<QueryPage> page) mutable {
-    if (!page.ok()) return reply(InBucket(bucket, page.status()));
-    reply(PrefixPageOf(std::move(page), Handles::RuntimeOf(bucket).clock()));
-  };
-  Client& client = Handles::ClientOf(bucket);
-  bucket.is_ordered() ? client.QueryAsync(bucket.name(), *read, std::move(take))
-                      : client.ScanAsync(bucket.name(), *read, std::move(take));
+  bucket.Execute(bucket.is_ordered() ? client::QueryRequest(bucket.name(), *read)
+                                     : client::ScanRequest(bucket.name(), *read),
+                 [bucket, reply = std::move(done)](const data::v1::Response& response) mutable {
+                   absl::StatusOr<QueryPage> page = client::QueryPageOf(response);
+                   if (!page.ok()) return reply(InBucket(bucket, page.status()));
+                   reply(PrefixPageOf(std::move(page), bucket.runtime().clock()));
+                 });
+}
+
+// An empty prefix is more often an unset variable than a wish to delete everything.
+Future<absl::StatusOr<uint64_t>> DeletePrefix(const OpenedTable& bucket, absl::string_view prefix) {
+  if (!prefix.empty()) return DeleteKeysOf(bucket, std::string(prefix));
+  return Future<absl::StatusOr<uint64_t>>::Ready(InBucket(
+      bucket, InvalidForBucket("the prefix is empty; `ringctl kv empty` deletes all keys")));
 }
 
 Future<absl::StatusOr<BucketEntries>> ReadWholePrefix(
-    BucketHandle bucket, std::string prefix, std::function<absl::Status(uint64_t bytes)> may_hold) {
+    OpenedTable bucket, std::string prefix, std::function<absl::Status(uint64_t bytes)> may_hold) {
   return JoinPages(std::move(bucket), std::move(prefix), std::move(may_hold));
 }
 
-absl::StatusOr<data::v1::Request> WatchedPrefix(const BucketHandle& bucket,
+absl::StatusOr<data::v1::Request> WatchedPrefix(const OpenedTable& bucket,
                                                 absl::string_view prefix) {
   if (!bucket.is_ordered()) {
     return InvalidForBucket(
@@ -249,7 +263,7 @@ absl::StatusOr<data::v1::Request> WatchedPrefix(const BucketHandle& bucket,
   return PrefixQuery(bucket.name(), prefix);
 }
 
-absl::StatusOr<data::v1::Request> PrefixScan(const BucketHandle& bucket, absl::string_view prefix) {
+absl::StatusOr<data::v1::Request> PrefixScan(const OpenedTable& bucket, absl::string_view prefix) {
   ASSIGN_OR_RETURN(const QueryOptions read, ReadOfPrefix(bucket, prefix));
   return client::ScanRequest(bucket.name(), read);
 }
@@ -264,7 +278,7 @@ data::v1::Request PrefixQuery(absl::string_view bucket, absl::string_view prefix
 }  // namespace key_value
 
 ItemRange<BucketKey> BucketHandle::List(absl::string_view prefix) const {
-  absl::StatusOr<QueryOptions> read = key_value::ReadOfPrefix(*this, prefix);
+  absl::StatusOr<QueryOptions> read = key_value::ReadOfPrefix(*opened_, prefix);
   if (read.ok()) {
     read->projection = "#key";
     if (prefix.empty()) read->names.emplace_back("#key", key_value::kBucketKey);
@@ -273,7 +287,7 @@ ItemRange<BucketKey> BucketHandle::List(absl::string_view prefix) const {
     for (const auto& [placeholder, value] : key_value::ExpiredRange(runtime_->clock()))
       read->values.Set(placeholder, value);
   }
-  return ItemRange<BucketKey>(key_value::CursorOf(*this, std::move(read)));
+  return ItemRange<BucketKey>(key_value::CursorOf(*client_, *opened_, std::move(read)));
 }
 
 absl::StatusOr<BucketEntries> BucketHandle::Entries(absl::string_view prefix) const {
@@ -281,19 +295,15 @@ absl::StatusOr<BucketEntries> BucketHandle::Entries(absl::string_view prefix) co
 }
 
 Future<absl::StatusOr<BucketEntries>> BucketHandle::EntriesAsync(absl::string_view prefix) const {
-  return key_value::CollectEntries(*this, std::string(prefix), runtime_->clock());
+  return key_value::CollectEntries(client_, *opened_, std::string(prefix), runtime_->clock());
 }
 
 absl::StatusOr<uint64_t> BucketHandle::DeletePrefix(absl::string_view prefix) const {
   return runtime_->Wait(DeletePrefixAsync(prefix));
 }
 
-// An empty prefix is more often an unset variable than a wish to delete everything.
 Future<absl::StatusOr<uint64_t>> BucketHandle::DeletePrefixAsync(absl::string_view prefix) const {
-  if (!prefix.empty()) return key_value::DeleteKeysOf(*this, List(prefix));
-  return Future<absl::StatusOr<uint64_t>>::Ready(key_value::InBucket(
-      *this,
-      key_value::InvalidForBucket("the prefix is empty; `ringctl kv empty` deletes all keys")));
+  return key_value::DeletePrefix(*opened_, prefix);
 }
 
 }  // namespace ringleader

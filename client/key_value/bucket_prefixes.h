@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "client/key_value/opened_table.h"
 #include "common/env/clock.h"
 #include "ringleader/bucket.h"
 #include "ringleader/data/v1/data.pb.h"
@@ -25,20 +26,22 @@ absl::StatusOr<PrefixPage> PrefixPageOf(absl::StatusOr<QueryPage> read, const Cl
 absl::Status CheckEntriesBytes(uint64_t bytes);
 
 // Reads the page that follows the key `after`, or the first one if that is empty.
-void ReadPrefixPage(const BucketHandle& bucket, absl::string_view prefix, bool keys_only,
+void ReadPrefixPage(const OpenedTable& bucket, absl::string_view prefix, bool keys_only,
                     absl::string_view after, Callback<PrefixPage> done);
 
 // Reads all pages of an ordered bucket's prefix as one state. `may_hold` gets the size so far after
 // each page, and its error ends the read.
 Future<absl::StatusOr<BucketEntries>> ReadWholePrefix(
-    BucketHandle bucket, std::string prefix, std::function<absl::Status(uint64_t bytes)> may_hold);
+    OpenedTable bucket, std::string prefix, std::function<absl::Status(uint64_t bytes)> may_hold);
+
+Future<absl::StatusOr<uint64_t>> DeletePrefix(const OpenedTable& bucket, absl::string_view prefix);
 
 // Returns the scan of a prefix of a hashed bucket.
-absl::StatusOr<data::v1::Request> PrefixScan(const BucketHandle& bucket, absl::string_view prefix);
+absl::StatusOr<data::v1::Request> PrefixScan(const OpenedTable& bucket, absl::string_view prefix);
 // Returns the query of a valid prefix of an ordered bucket.
 data::v1::Request PrefixQuery(absl::string_view bucket, absl::string_view prefix);
 // Returns that query, or the reason for which the prefix cannot be watched.
-absl::StatusOr<data::v1::Request> WatchedPrefix(const BucketHandle& bucket,
+absl::StatusOr<data::v1::Request> WatchedPrefix(const OpenedTable& bucket,
                                                 absl::string_view prefix);
 
 }  // namespace ringleader::key_value

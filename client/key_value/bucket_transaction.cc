@@ -1,6 +1,7 @@
 // Turns the conditions and writes of a BucketTransaction into one action for each key.
+#include "client/client_request.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value/handles.h"
+#include "client/key_value/opened_table.h"
 #include "client/table/error_hints.h"
 #include "common/probes/mutants.h"
 
@@ -22,7 +23,11 @@ absl::Status OutcomeOfCommit(const absl::Status& status, const std::vector<std::
 
 }  // namespace
 
-BucketTransaction BucketHandle::NewTransaction() const { return BucketTransaction(*this); }
+BucketTransaction key_value::OpenedTable::NewTransaction() const {
+  return BucketTransaction(std::make_shared<const OpenedTable>(*this));
+}
+
+BucketTransaction BucketHandle::NewTransaction() const { return opened_->NewTransaction(); }
 
 BucketTransaction& BucketTransaction::Require(absl::string_view key,
                                               std::optional<ReadVersion> version) {
@@ -65,18 +70,18 @@ BucketTransaction& BucketTransaction::Add(TransactionAction action) {
   return *this;
 }
 
-absl::Status BucketTransaction::Commit() const { return bucket_.runtime_->Wait(CommitAsync()); }
+absl::Status BucketTransaction::Commit() const { return bucket_->runtime().Wait(CommitAsync()); }
 
 Future<absl::Status> BucketTransaction::CommitAsync() const {
   absl::Status valid = status_;
-  for (const auto& [key, change] : changes_) valid.Update(key_value::CheckBucketKey(bucket_, key));
+  for (const auto& [key, change] : changes_) valid.Update(key_value::CheckBucketKey(*bucket_, key));
   if (const size_t count = changes_.size() + others_.size();
       count == 0 || count > key_value::kTransactionKeysMax) {
     valid.Update(key_value::InvalidForBucket("the transaction has ", count, " keys; it needs 1 to ",
                                              key_value::kTransactionKeysMax));
   }
-  if (!valid.ok()) return Future<absl::Status>::Ready(key_value::InBucket(bucket_, valid));
-  const Clock& clock = bucket_.runtime_->clock();
+  if (!valid.ok()) return Future<absl::Status>::Ready(key_value::InBucket(*bucket_, valid));
+  const Clock& clock = bucket_->runtime().clock();
   std::vector<TransactionAction> actions;
   std::vector<std::string> causes;
   for (const auto& [key, change] : changes_) {
@@ -88,10 +93,10 @@ Future<absl::Status> BucketTransaction::CommitAsync() const {
     if (MUTANT("transaction-ignores-version")) test.if_version.reset();
     actions.push_back(
         {.kind = change.kind,
-         .table = bucket_.name(),
+         .table = bucket_->name(),
          .item = change.kind == TransactionAction::Kind::kPut
-                     ? key_value::BucketItem(bucket_, key, change.value, change.ttl, clock)
-                     : key_value::BucketItem(bucket_, key),
+                     ? key_value::BucketItem(*bucket_, key, change.value, change.ttl, clock)
+                     : key_value::BucketItem(*bucket_, key),
          .condition = std::move(test.condition),
          .names = std::move(test.names),
          .values = std::move(test.values),
@@ -102,14 +107,11 @@ Future<absl::Status> BucketTransaction::CommitAsync() const {
     actions.push_back(other);
     causes.push_back(absl::StrCat("the condition on an item of ", other.table, " does not hold"));
   }
-  return Future<absl::Status>::Start([&](auto done) {
-    key_value::Handles::ClientOf(bucket_).TransactWriteAsync(
-        actions, {},
-        [bucket = bucket_, messages = std::move(causes),
-         done](const absl::StatusOr<TransactionResult>& result) {
-          done(key_value::InBucket(bucket, OutcomeOfCommit(result.status(), messages)));
-        });
-  });
+  return bucket_->Send(client::TransactWriteRequest(actions, {}))
+      .Then([bucket = bucket_, messages = std::move(causes)](const data::v1::Response& response) {
+        return key_value::InBucket(
+            *bucket, OutcomeOfCommit(client::TransactionResultOf(response).status(), messages));
+      });
 }
 
 }  // namespace ringleader

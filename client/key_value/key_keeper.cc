@@ -2,9 +2,10 @@
 
 #include <utility>
 
+#include "client/client_request.h"
 #include "client/errors.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value/handles.h"
+#include "client/key_value/opened_table.h"
 #include "client/table/error_hints.h"
 #include "model/kept_key.h"
 
@@ -21,11 +22,11 @@ WriteOptions RequireOwner(uint64_t owner) {
 }
 
 // The nodes would never delete a key that this refuses.
-absl::Status CheckKeptValue(const BucketHandle& bucket, const KeptValue& kept) {
+absl::Status CheckKeptValue(const OpenedTable& bucket, const KeptValue& kept) {
   RETURN_IF_ERROR(CheckBucketValue(kept.value, {}));
   if (kept.term < model::kKeptTermMin || kept.term > model::kKeptTermMax)
     return InvalidForBucket("the term must be between 3 seconds and an hour");
-  const client::ClusterMap& map = Handles::RuntimeOf(bucket).router().map();
+  const client::ClusterMap& map = bucket.runtime().router().map();
   const client::MapTable* const table = map.FindTable(bucket.name());
   if (table == nullptr) return absl::OkStatus();
   if (table->description.schema().replication().id() != 0)
@@ -35,7 +36,7 @@ absl::Status CheckKeptValue(const BucketHandle& bucket, const KeptValue& kept) {
                           bucket.name(), " --expiry expires`");
 }
 
-Callback<WriteResult> ReportKeptWrite(const BucketHandle& bucket, absl::string_view key,
+Callback<WriteResult> ReportKeptWrite(const OpenedTable& bucket, absl::string_view key,
                                       absl::AnyInvocable<void(absl::Status)> done) {
   return [bucket, name = std::string(key),
           reply = std::move(done)](const absl::StatusOr<WriteResult>& result) mutable {
@@ -49,11 +50,11 @@ Callback<WriteResult> ReportKeptWrite(const BucketHandle& bucket, absl::string_v
 
 }  // namespace
 
-void PutKeptKey(const BucketHandle& bucket, const KeptValue& kept, bool is_renewal,
+void PutKeptKey(const OpenedTable& bucket, const KeptValue& kept, bool is_renewal,
                 absl::AnyInvocable<void(absl::Status)> done) {
   if (const absl::Status valid = CheckKeptValue(bucket, kept); !valid.ok())
     return done(InBucket(bucket, valid));
-  const Clock& clock = Handles::RuntimeOf(bucket).clock();
+  const Clock& clock = bucket.runtime().clock();
   Item item = BucketItem(bucket, kept.key, kept.value, {}, clock);
   const Attributes record = {{model::kKeptOwner, kept.owner},
                              {model::kKeptTerm, kept.term.count()},
@@ -67,22 +68,22 @@ void PutKeptKey(const BucketHandle& bucket, const KeptValue& kept, bool is_renew
     options.names.insert(options.names.end(), absent.names.begin(), absent.names.end());
     for (const auto& [placeholder, value] : absent.values) options.values.Set(placeholder, value);
   }
-  Handles::ClientOf(bucket).PutAsync(bucket.name(), item, options,
-                                     ReportKeptWrite(bucket, kept.key, std::move(done)));
+  bucket.Write(client::PutRequest(bucket.name(), item, options))
+      .OnReady(ReportKeptWrite(bucket, kept.key, std::move(done)));
 }
 
-void DeleteKeptKey(const BucketHandle& bucket, absl::string_view key, uint64_t owner,
+void DeleteKeptKey(const OpenedTable& bucket, absl::string_view key, uint64_t owner,
                    std::chrono::milliseconds timeout, absl::AnyInvocable<void(absl::Status)> done) {
   WriteOptions options = RequireOwner(owner);
   options.timeout = timeout;
-  Handles::ClientOf(bucket).RemoveAsync(bucket.name(), BucketItem(bucket, key), options,
-                                        ReportKeptWrite(bucket, key, std::move(done)));
+  bucket.Write(client::DeleteRequest(bucket.name(), BucketItem(bucket, key), options))
+      .OnReady(ReportKeptWrite(bucket, key, std::move(done)));
 }
 
-KeyKeeper::KeyKeeper(BucketHandle bucket, absl::string_view key, absl::string_view value,
+KeyKeeper::KeyKeeper(OpenedTable bucket, absl::string_view key, absl::string_view value,
                      KeepOptions options)
     : bucket_(std::move(bucket)),
-      runtime_(Handles::RuntimeOf(bucket_).shared_from_this()),
+      runtime_(bucket_.runtime().shared_from_this()),
       on_lost_(std::make_shared<Mailbox>(*runtime_, ErrorsTo(std::move(options.on_lost)))),
       kept_{.key = std::string(key), .value = std::string(value), .term = options.term} {}
 
@@ -185,7 +186,7 @@ absl::StatusOr<KeptKey> BucketHandle::Keep(absl::string_view key, absl::string_v
 Future<absl::StatusOr<KeptKey>> BucketHandle::KeepAsync(absl::string_view key,
                                                         absl::string_view value,
                                                         KeepOptions options) const {
-  return std::make_shared<key_value::KeyKeeper>(*this, key, value, std::move(options))->Start();
+  return std::make_shared<key_value::KeyKeeper>(*opened_, key, value, std::move(options))->Start();
 }
 
 KeptKey& KeptKey::operator=(KeptKey&& other) noexcept {

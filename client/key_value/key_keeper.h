@@ -8,6 +8,7 @@
 #include <string>
 
 #include "client/key_value/mailbox.h"
+#include "client/key_value/opened_table.h"
 #include "common/async/backoff.h"
 #include "ringleader/bucket.h"
 
@@ -22,9 +23,9 @@ struct KeptValue {
 
 // Only the executor may call these. A renewal and a deletion fail with kConditionFailed if the key
 // is another client's. A `timeout` of zero is the client's.
-void PutKeptKey(const BucketHandle& bucket, const KeptValue& kept, bool is_renewal,
+void PutKeptKey(const OpenedTable& bucket, const KeptValue& kept, bool is_renewal,
                 absl::AnyInvocable<void(absl::Status)> done);
-void DeleteKeptKey(const BucketHandle& bucket, absl::string_view key, uint64_t owner,
+void DeleteKeptKey(const OpenedTable& bucket, absl::string_view key, uint64_t owner,
                    std::chrono::milliseconds timeout, absl::AnyInvocable<void(absl::Status)> done);
 
 // KeyKeeper is the state behind a KeptKey. It sends one write at a time, so that no renewal
@@ -33,7 +34,7 @@ void DeleteKeptKey(const BucketHandle& bucket, absl::string_view key, uint64_t o
 // Threads: any thread may call the public methods. The rest runs on the connection's executor.
 class KeyKeeper : public std::enable_shared_from_this<KeyKeeper> {
  public:
-  KeyKeeper(BucketHandle bucket, absl::string_view key, absl::string_view value,
+  KeyKeeper(OpenedTable bucket, absl::string_view key, absl::string_view value,
             KeepOptions options);
 
   Future<absl::StatusOr<KeptKey>> Start();
@@ -46,7 +47,7 @@ class KeyKeeper : public std::enable_shared_from_this<KeyKeeper> {
   void Renewed(const absl::Status& status, const Instant& sent);
   void End(std::chrono::milliseconds timeout, absl::AnyInvocable<void(absl::Status)> done);
 
-  const BucketHandle bucket_;
+  const OpenedTable bucket_;
   const std::shared_ptr<Runtime> runtime_;
   const std::shared_ptr<Mailbox> on_lost_;
   std::atomic<bool> is_released_ = false;

@@ -5,18 +5,23 @@
 
 namespace ringleader {
 
+LockTable::LockTable(Client& client, const key_value::OpenedTable& opened)
+    : table_(client, opened.name()),
+      opened_(std::make_shared<const key_value::OpenedTable>(opened)),
+      runtime_(&opened.runtime()) {}
+
 absl::StatusOr<LockTable> Client::OpenLocks(absl::string_view table) {
   ASSIGN_OR_RETURN(
       const key_value::OpenedTable opened,
       key_value::OpenTable(*this, table, key_value::LocksShape(), /*may_create=*/true));
-  return LockTable(Table(table), *opened.runtime);
+  return LockTable(*this, opened);
 }
 
 absl::StatusOr<LockTable> Client::OpenExistingLocks(absl::string_view table) {
   ASSIGN_OR_RETURN(
       const key_value::OpenedTable opened,
       key_value::OpenTable(*this, table, key_value::LocksShape(), /*may_create=*/false));
-  return LockTable(Table(table), *opened.runtime);
+  return LockTable(*this, opened);
 }
 
 absl::StatusOr<LockHandle> Client::Lock(absl::string_view name) { return Lock(name, {}); }
@@ -28,7 +33,7 @@ absl::StatusOr<LockHandle> Client::Lock(absl::string_view name, const LockOption
 
 absl::StatusOr<LockHandle> LockTable::Lock(absl::string_view name, LockOptions options) const {
   const auto claim =
-      std::make_shared<key_value::LockClaim>(*runtime_, table_, name, std::move(options));
+      std::make_shared<key_value::LockClaim>(*runtime_, *opened_, name, std::move(options));
   absl::StatusOr<LockHandle> lock = runtime_->Wait(claim->Acquire());
   claim->AwaitWaitingCallback();
   return lock;
@@ -36,7 +41,7 @@ absl::StatusOr<LockHandle> LockTable::Lock(absl::string_view name, LockOptions o
 
 Future<absl::StatusOr<LockHandle>> LockTable::LockAsync(absl::string_view name,
                                                         LockOptions options) const {
-  return std::make_shared<key_value::LockClaim>(*runtime_, table_, name, std::move(options))
+  return std::make_shared<key_value::LockClaim>(*runtime_, *opened_, name, std::move(options))
       ->Acquire();
 }
 

@@ -7,7 +7,7 @@
 #include "client/cache/client_name.h"
 #include "client/client_request.h"
 #include "client/errors.h"
-#include "client/key_value/handles.h"
+#include "client/key_value/opened_table.h"
 #include "client/table/error_hints.h"
 #include "common/probes/mutants.h"
 
@@ -49,11 +49,10 @@ absl::Status ReasonToWait(const LockRecord& lock, size_t ahead) {
 
 }  // namespace
 
-LockClaim::LockClaim(Runtime& runtime, TableHandle table, absl::string_view name,
+LockClaim::LockClaim(Runtime& runtime, OpenedTable table, absl::string_view name,
                      LockOptions options)
     : runtime_(runtime.shared_from_this()),
       table_(std::move(table)),
-      client_owner_(Handles::ClientOf(table_).Retain()),
       name_(name),
       watch_key_(WatchKeyOf(client::GetRequest(table_.name(), *LockKey(name).item(), {}))),
       on_lost_(
@@ -291,7 +290,7 @@ void LockClaim::Take() {
                              {":value", Binary{creates ? "" : options_.value}}};
   table_.UpdateAsync(LockKey(name_), update, values, std::move(options))
       .OnReady([self = shared_from_this(), sent, creates,
-                keeps_open = runtime_->KeepOpen()](const TableHandle::Written& written) {
+                keeps_open = runtime_->KeepOpen()](const OpenedTable::Written& written) {
         self->Taken(written.status(), creates ? std::nullopt : std::optional(sent));
       });
 }
@@ -351,7 +350,7 @@ void LockClaim::Maintain() {
   const Instant sent = runtime_->clock().Now();
   holding()
       .Renew(options_.term, runtime_->clock())
-      .OnReady([self = shared_from_this(), sent](const TableHandle::Written& written) {
+      .OnReady([self = shared_from_this(), sent](const OpenedTable::Written& written) {
         self->Renewed(written.status(), sent);
       });
 }
@@ -398,7 +397,7 @@ Future<absl::Status> LockClaim::Release(milliseconds timeout) {
   return Future<absl::Status>::Start([&](auto done) {
     const bool is_posted = runtime_->Post([=, self = shared_from_this()] {
       self->End(lost);
-      self->Free(timeout, [=](const TableHandle::Written& written) {
+      self->Free(timeout, [=](const OpenedTable::Written& written) {
         done(was_held ? self->Named(written.status()) : lost);
       });
     });
@@ -414,7 +413,7 @@ void LockClaim::Free(milliseconds timeout, Callback<WriteResult> done) {
     removal = token_ <= timed_->position + 1 ? Removal::kPossible : Removal::kIfPossible;
   holding().Free(*runtime_, removal, timeout,
                  [self = shared_from_this(), reply = std::move(done)](
-                     const TableHandle::Written& written) mutable { reply(written); });
+                     const OpenedTable::Written& written) mutable { reply(written); });
 }
 
 }  // namespace ringleader::key_value

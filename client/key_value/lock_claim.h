@@ -27,6 +27,7 @@
 #include "client/key_value/lock_queue.h"
 #include "client/key_value/lock_tokens.h"
 #include "client/key_value/mailbox.h"
+#include "client/key_value/opened_table.h"
 #include "common/async/backoff.h"
 #include "ringleader/lock.h"
 
@@ -49,7 +50,7 @@ struct RemoteWaiter {
 
 class LockClaim : public std::enable_shared_from_this<LockClaim> {
  public:
-  LockClaim(Runtime& runtime, TableHandle table, absl::string_view name, LockOptions options);
+  LockClaim(Runtime& runtime, OpenedTable table, absl::string_view name, LockOptions options);
 
   Future<absl::StatusOr<LockHandle>> Acquire();
   // Replaces Acquire, on the executor. The term of the options must be kLockTermMin.
@@ -101,8 +102,7 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   void Free(std::chrono::milliseconds timeout, Callback<WriteResult> done);
 
   const std::shared_ptr<Runtime> runtime_;
-  const TableHandle table_;
-  const std::shared_ptr<void> client_owner_;
+  const OpenedTable table_;
   const std::string name_;
   const std::string watch_key_;
   const std::shared_ptr<Mailbox> on_lost_;

@@ -39,7 +39,7 @@ TransactionAction LockHolding::Check() const {
           .values = *Attributes{{":holder", holder}}.item()};
 }
 
-Future<TableHandle::Written> LockHolding::Renew(std::chrono::milliseconds term,
+Future<OpenedTable::Written> LockHolding::Renew(std::chrono::milliseconds term,
                                                 const Clock& clock) const {
   return table.UpdateAsync(LockKey(name),
                            MUTANT("renewal-keeps-offered-term")
@@ -69,7 +69,7 @@ void LockHolding::Free(Runtime& runtime, Removal removal, std::chrono::milliseco
   (removes ? table.RemoveAsync(LockKey(name), "", values, options)
            : table.UpdateAsync(LockKey(name), "REMOVE holder", values, options))
       .OnReady([holding = *this, &runtime, timeout, removes, reply = std::move(done),
-                keeps_open = runtime.KeepOpen()](const TableHandle::Written& written) mutable {
+                keeps_open = runtime.KeepOpen()](const OpenedTable::Written& written) mutable {
         if (!removes || KindOf(written.status()) != ErrorKind::kPermissionDenied)
           return reply(written);
         holding.Free(runtime, Removal::kNone, timeout, std::move(reply));

@@ -6,8 +6,7 @@
 #include <cstdint>
 #include <string>
 
-#include "client/key_value_runtime.h"
-#include "ringleader/table.h"
+#include "client/key_value/opened_table.h"
 
 namespace ringleader::key_value {
 
@@ -26,12 +25,12 @@ struct LockHolding {
 
   TransactionAction Check() const;
   // Sets the term, but never to a shorter one: a late renewal must not cut a later one short.
-  Future<TableHandle::Written> Renew(std::chrono::milliseconds term, const Clock& clock) const;
+  Future<OpenedTable::Written> Renew(std::chrono::milliseconds term, const Clock& clock) const;
   // Only the executor may call it. A `timeout` of zero is the client's.
   void Free(Runtime& runtime, Removal removal, std::chrono::milliseconds timeout,
             Callback<WriteResult> done) const;
 
-  TableHandle table;
+  OpenedTable table;
   std::string name;
   uint64_t holder = 0;
 };

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/client_request.h"
-#include "client/key_value/handles.h"
+#include "client/key_value/opened_table.h"
 #include "common/probes/mutants.h"
 
 namespace ringleader::key_value {
@@ -14,7 +14,7 @@ namespace {
 constexpr uint64_t kSearchedPlacesMin = 3;
 constexpr uint64_t kSearchedPlacesMax = 192;
 
-absl::Status StatusOfWrite(const TableHandle::Written& written) { return written.status(); }
+absl::Status StatusOfWrite(const OpenedTable::Written& written) { return written.status(); }
 
 absl::StatusOr<LockLine::View> ViewOfLine(uint64_t first, uint64_t count,
                                           const std::vector<data::v1::Response>& responses) {
@@ -35,28 +35,24 @@ absl::StatusOr<LockLine::View> ViewOfLine(uint64_t first, uint64_t count,
 
 }  // namespace
 
-LockLine::LockLine(Runtime& runtime, TableHandle table, absl::string_view name)
-    : runtime_(runtime.shared_from_this()),
-      table_(std::move(table)),
-      client_owner_(Handles::ClientOf(table_).Retain()),
-      name_(name) {}
+LockLine::LockLine(Runtime& runtime, OpenedTable table, absl::string_view name)
+    : runtime_(runtime.shared_from_this()), table_(std::move(table)), name_(name) {}
 
 Future<absl::StatusOr<LockLine::View>> LockLine::Read(uint64_t first, uint64_t count,
                                                       bool wants_shared_queue) const {
-  std::vector<data::v1::Request> gets;
+  std::vector<Future<data::v1::Response>> gets;
   const auto add = [&](const Attributes& key) {
-    gets.push_back(client::GetRequest(table_.name(), *key.item(), {}));
-    gets.back().set_wants_time(true);  // no cache answers such a read
+    data::v1::Request get = client::GetRequest(table_.name(), *key.item(), {});
+    get.set_wants_time(true);  // no cache answers such a read
+    gets.push_back(table_.Send(std::move(get)));
   };
   add(LockLineKey(name_));
   for (uint64_t i = 0; i < count; ++i) add(LockPlaceKey(name_, first + i));
   if (wants_shared_queue) add(LockQueueKey(name_));
-  return Future<absl::StatusOr<View>>::Start([&](auto done) {
-    Handles::ClientOf(table_).ExecuteAll(
-        std::move(gets), [done, first, count](const std::vector<data::v1::Response>& responses) {
-          done(ViewOfLine(first, count, responses));
-        });
-  });
+  return WhenAll(std::move(gets))
+      .Then([first, count](const std::vector<data::v1::Response>& responses) {
+        return ViewOfLine(first, count, responses);
+      });
 }
 
 Future<absl::StatusOr<LineRecord>> LockLine::IssueTicket() const {
@@ -67,7 +63,7 @@ Future<absl::StatusOr<LineRecord>> LockLine::IssueTicket() const {
                    "renewed_ms = if_not_exists(renewed_ms, :now) ADD next_ticket :one",
                    {{":zero", 0}, {":one", 1}, {":now", now_ms()}},
                    {.return_values = ReturnValues::kUpdatedNew})
-      .Then([](const TableHandle::Written& written) -> absl::StatusOr<LineRecord> {
+      .Then([](const OpenedTable::Written& written) -> absl::StatusOr<LineRecord> {
         RETURN_IF_ERROR(written.status());
         return FromItem<LineRecord>(written->item);
       });
@@ -90,12 +86,12 @@ Future<absl::Status> LockLine::Erase(const Attributes& key, const std::string& a
   return Future<absl::Status>::Start([&](auto done) {
     table_.RemoveAsync(key, condition, values)
         .OnReady([line = *this, key, attributes, condition, values,
-                  done](const TableHandle::Written& removed) {
+                  done](const OpenedTable::Written& removed) {
           if (KindOf(removed.status()) != ErrorKind::kPermissionDenied)
             return done(removed.status());
           line.table_.UpdateAsync(key, "REMOVE " + attributes, values, {.condition = condition})
               .OnReady(
-                  [line, done](const TableHandle::Written& emptied) { done(emptied.status()); });
+                  [line, done](const OpenedTable::Written& emptied) { done(emptied.status()); });
         });
   });
 }
@@ -193,7 +189,7 @@ Future<absl::Status> LockLine::FindSuccessor(LockLine line, uint64_t ticket,
     if (!results.back().ok()) co_return results.back();
     if (next != nullptr && !MUTANT("queue-wakes-nobody")) {
       auto ringing = line.Ring(next->waiter_id);
-      const TableHandle::Written rung = co_await ringing;
+      const OpenedTable::Written rung = co_await ringing;
       if (!rung.ok()) co_return rung.status();
     }
     ticket = turn;

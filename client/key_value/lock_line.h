@@ -11,22 +11,23 @@
 #include <string>
 #include <vector>
 
+#include "client/key_value/key_value_runtime.h"
 #include "client/key_value/lock_records.h"
-#include "client/key_value_runtime.h"
+#include "client/key_value/opened_table.h"
 #include "ringleader/table.h"
 
 namespace ringleader::key_value {
 
 class LockLine {
  public:
-  using Written = Future<TableHandle::Written>;
+  using Written = Future<OpenedTable::Written>;
   struct View {
     std::optional<LineRecord> line;
     std::vector<PlaceRecord> places;  // by ticket; a ticket that has been given up has none
     Item shared_queue;
   };
 
-  LockLine(Runtime& runtime, TableHandle table, absl::string_view name);
+  LockLine(Runtime& runtime, OpenedTable table, absl::string_view name);
 
   // Reads the line, the places of `count` tickets from `first` on, and the shared queue if that is
   // wanted. The items may be from different moments. No read takes a lease, which would delay the
@@ -53,7 +54,7 @@ class LockLine {
   Future<absl::Status> PassTurn(uint64_t ticket, std::optional<uint64_t> claim) const;
   Written Ring(uint64_t waiter) const;
 
-  const TableHandle& table() const { return table_; }
+  const OpenedTable& table() const { return table_; }
   const std::string& name() const { return name_; }
   int64_t now_ms() const { return runtime_->clock().WallMicros() / 1000; }
 
@@ -65,8 +66,7 @@ class LockLine {
                              const std::string& condition, const Attributes& values) const;
 
   std::shared_ptr<Runtime> runtime_;
-  TableHandle table_;
-  std::shared_ptr<void> client_owner_;
+  OpenedTable table_;
   std::string name_;
 };
 

@@ -5,11 +5,12 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/key_value/key_value_runtime.h"
 #include "client/key_value/lock_holding.h"
 #include "client/key_value/lock_line.h"
 #include "client/key_value/lock_records.h"
 #include "client/key_value/lock_tokens.h"
-#include "client/key_value_runtime.h"
+#include "client/key_value/opened_table.h"
 #include "common/probes/mutants.h"
 #include "ringleader/lock.h"
 
@@ -67,7 +68,7 @@ Future<absl::StatusOr<std::vector<LockClient>>> ReadWaiters(LockLine line) {
   co_return waiters;
 }
 
-Future<absl::StatusOr<LockState>> InspectLock(Runtime* runtime, TableHandle table,
+Future<absl::StatusOr<LockState>> InspectLock(Runtime* runtime, OpenedTable table,
                                               std::string name) {
   if (const absl::Status valid = CheckLockName(name); !valid.ok())
     co_return InLock(table.name(), name, valid);
@@ -145,7 +146,7 @@ bool IsUnusedLockItem(const Item& item, int64_t before_ms, const Clock& clock) {
 bool HasHolder(const Item& lock) { return lock.Find("holder") != nullptr; }
 
 // Returns true if it has deleted a lock. A scan has no versions, so the item is read again.
-Future<absl::StatusOr<bool>> PruneLockItem(Runtime* runtime, TableHandle table, std::string name,
+Future<absl::StatusOr<bool>> PruneLockItem(Runtime* runtime, OpenedTable table, std::string name,
                                            int64_t before_ms) {
   const Attributes key = LockKey(name);
   auto sent = ReadTimedItem(*runtime, table, name);
@@ -168,7 +169,7 @@ Future<absl::StatusOr<bool>> PruneLockItem(Runtime* runtime, TableHandle table, 
   unchanged.if_version = read->snapshot.version;
   const Attributes no_values;
   auto removal = table.RemoveAsync(key, "", no_values, unchanged);
-  const TableHandle::Written removed = co_await removal;
+  const OpenedTable::Written removed = co_await removal;
   const ErrorKind kind = KindOf(removed.status());
   if (kind == ErrorKind::kConditionFailed || kind == ErrorKind::kTransactionConflict)
     co_return false;
@@ -176,7 +177,7 @@ Future<absl::StatusOr<bool>> PruneLockItem(Runtime* runtime, TableHandle table, 
   co_return token.ok();
 }
 
-Future<absl::StatusOr<uint64_t>> PruneLockItems(Runtime* runtime, TableHandle table,
+Future<absl::StatusOr<uint64_t>> PruneLockItems(Runtime* runtime, OpenedTable table,
                                                 ItemRange<Item> items, int64_t before_ms) {
   uint64_t pruned = 0;
   absl::Status failure;
@@ -218,7 +219,7 @@ absl::StatusOr<LockState> LockTable::Inspect(absl::string_view name) const {
 }
 
 Future<absl::StatusOr<LockState>> LockTable::InspectAsync(absl::string_view name) const {
-  return key_value::InspectLock(runtime_, table_, std::string(name));
+  return key_value::InspectLock(runtime_, *opened_, std::string(name));
 }
 
 absl::StatusOr<std::vector<LockState>> LockTable::List() const {
@@ -272,7 +273,7 @@ Future<absl::StatusOr<uint64_t>> LockTable::PruneAsync(std::chrono::milliseconds
     return Future<absl::StatusOr<uint64_t>>::Ready(
         MakeError(ErrorKind::kValidation, "the time for which locks were unused is negative"));
   }
-  return key_value::PruneLockItems(runtime_, table_,
+  return key_value::PruneLockItems(runtime_, *opened_,
                                    table_.Scan("", {}, {.limit = key_value::kPrunedPageItems}),
                                    runtime_->clock().WallMicros() / 1000 - unused_for.count());
 }

@@ -29,7 +29,7 @@ constexpr uint64_t kTicketMax = uint64_t{1} << 52;
 
 }  // namespace
 
-LockQueue::LockQueue(Runtime& runtime, TableHandle table, absl::string_view name, Waiter waiter,
+LockQueue::LockQueue(Runtime& runtime, OpenedTable table, absl::string_view name, Waiter waiter,
                      std::function<void()> on_change)
     : runtime_(runtime.shared_from_this()),
       line_(runtime, std::move(table), name),
@@ -184,7 +184,7 @@ void LockQueue::WritePlace() {
                                                kPlacePeriodSecondsMin, kPlacePeriodSecondsMax));
   const Renewal renewal{runtime_->clock().Now(), period, seen_->beats};
   line_.WritePlace({*waiter_.ticket, waiter_.id, claim_, renewal.beats, RecordFor(period)})
-      .OnReady([self = shared_from_this(), renewal](const TableHandle::Written& written) {
+      .OnReady([self = shared_from_this(), renewal](const OpenedTable::Written& written) {
         const bool is_new = !self->place_.has_value();
         if (written.ok()) self->place_ = renewal;
         self->reads_shared_queue_ |= is_new;
@@ -210,7 +210,7 @@ void LockQueue::Readmit() {
 // Other waiters try the same, and the one whose write applies passes the turn.
 void LockQueue::CutOff() {
   line_.CutOff(*seen_).OnReady([self = shared_from_this(),
-                                first = seen_->first_ticket](const TableHandle::Written& written) {
+                                first = seen_->first_ticket](const OpenedTable::Written& written) {
     if (!written.ok()) return self->EndStep(written.status(), /*reads_again=*/true);
     self->line_.PassTurn(first, std::nullopt).OnReady([self](const absl::Status& status) {
       self->EndStep(status, /*reads_again=*/true);
@@ -233,7 +233,7 @@ void LockQueue::RenewInSharedQueue() {
 }
 
 void LockQueue::Await(LockLine::Written write, bool reads_again) {
-  write.OnReady([self = shared_from_this(), reads_again](const TableHandle::Written& written) {
+  write.OnReady([self = shared_from_this(), reads_again](const OpenedTable::Written& written) {
     self->EndStep(written.status(), reads_again);
   });
 }

@@ -23,6 +23,7 @@
 #include <string>
 
 #include "client/key_value/lock_line.h"
+#include "client/key_value/opened_table.h"
 
 namespace ringleader::key_value {
 
@@ -36,7 +37,7 @@ class LockQueue : public std::enable_shared_from_this<LockQueue> {
   };
 
   // `on_change` runs after each read and each failure, until Leave.
-  LockQueue(Runtime& runtime, TableHandle table, absl::string_view name, Waiter waiter,
+  LockQueue(Runtime& runtime, OpenedTable table, absl::string_view name, Waiter waiter,
             std::function<void()> on_change);
 
   // Reads the queue. A waiter without a ticket does not join it.

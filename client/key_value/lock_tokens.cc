@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "client/client_request.h"
-#include "client/key_value/handles.h"
 #include "client/key_value/lock_records.h"
+#include "client/key_value/opened_table.h"
 #include "client/routing/incarnation.h"
 
 namespace ringleader::key_value {
@@ -22,14 +22,14 @@ uint64_t TimedItem::LeastToken(const Instant& now) const {
   return now_us - kTokenLagUs + WaiterElapsed(received, now) / std::chrono::microseconds(1);
 }
 
-Future<absl::StatusOr<TimedItem>> ReadTimedItem(Runtime& runtime, const TableHandle& table,
+Future<absl::StatusOr<TimedItem>> ReadTimedItem(Runtime& runtime, const OpenedTable& table,
                                                 absl::string_view name,
                                                 std::chrono::milliseconds timeout) {
   data::v1::Request request =
       client::GetRequest(table.name(), *LockKey(name).item(), {.timeout = timeout});
   request.set_wants_time(true);
   return Future<absl::StatusOr<TimedItem>>::Start([&](auto done) {
-    Handles::ClientOf(table).Execute(request, [done, &runtime](const data::v1::Response& response) {
+    table.Execute(request, [done, &runtime](const data::v1::Response& response) {
       absl::StatusOr<ReadResult> read = client::ReadResultOf(response);
       if (!read.ok()) return done(runtime.Explain(read.status()));
       TimedItem item{.snapshot = {.version = read->version()}, .received = runtime.clock().Now()};

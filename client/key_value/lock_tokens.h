@@ -13,8 +13,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "client/key_value_runtime.h"
-#include "ringleader/table.h"
+#include "client/key_value/opened_table.h"
 
 namespace ringleader::key_value {
 
@@ -32,7 +31,7 @@ struct TimedItem {
 
 // The read takes no lease, which the next write of the item would have to revoke. A `timeout` of
 // zero is the client's.
-Future<absl::StatusOr<TimedItem>> ReadTimedItem(Runtime& runtime, const TableHandle& table,
+Future<absl::StatusOr<TimedItem>> ReadTimedItem(Runtime& runtime, const OpenedTable& table,
                                                 absl::string_view name,
                                                 std::chrono::milliseconds timeout = {});
 

@@ -10,7 +10,7 @@
 #include <optional>
 #include <utility>
 
-#include "client/key_value_runtime.h"
+#include "client/key_value/key_value_runtime.h"
 
 namespace ringleader::key_value {
 

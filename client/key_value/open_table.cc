@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/connection.h"
 #include "client/key_value/bucket_items.h"
 #include "client/table/error_hints.h"
 #include "client/table_messages.h"
@@ -33,7 +34,7 @@ absl::Status CannotOpen(absl::string_view name, const TableShape& shape,
       error, absl::StrCat("cannot open ", name, " as ", shape.purpose, ": ", error.message()));
 }
 
-absl::StatusOr<OpenedTable> OpenedAs(Runtime& runtime, const model::TableSchema& table,
+absl::StatusOr<OpenedTable> OpenedAs(const OpenedTable& unopened, const model::TableSchema& table,
                                      const TableShape& shape) {
   std::string misfit;
   if (std::ranges::find(shape.keys, table.key) == shape.keys.end()) {
@@ -44,7 +45,7 @@ absl::StatusOr<OpenedTable> OpenedAs(Runtime& runtime, const model::TableSchema&
     misfit = absl::StrCat("the table has the expiry attribute \"", table.expiry_attribute,
                           "\"; turn its expiry off, or choose another name");
   } else {
-    return OpenedTable{&runtime, table.key.sort.has_value()};
+    return unopened.WithOrder(table.key.sort.has_value());
   }
   return CannotOpen(table.name, shape, MakeError(ErrorKind::kValidation, misfit));
 }
@@ -52,12 +53,9 @@ absl::StatusOr<OpenedTable> OpenedAs(Runtime& runtime, const model::TableSchema&
 // TableOpening is the part of OpenTableAsync that has to wait.
 class TableOpening : public std::enable_shared_from_this<TableOpening> {
  public:
-  TableOpening(client::RequestClient& client, Runtime& runtime, absl::string_view name,
-               const TableShape& shape, bool may_create, Callback<OpenedTable> done)
-      : client_(client),
-        client_owner_(client.Retain()),
-        runtime_(runtime),
-        name_(name),
+  TableOpening(OpenedTable unopened, const TableShape& shape, bool may_create,
+               Callback<OpenedTable> done)
+      : table_(std::move(unopened)),
         shape_(shape),
         may_create_(may_create),
         done_(std::move(done)) {}
@@ -71,12 +69,12 @@ class TableOpening : public std::enable_shared_from_this<TableOpening> {
  private:
   void Call(absl::string_view method, const google::protobuf::MessageLite& request,
             void (TableOpening::*next)(const absl::Status&)) {
-    client_.CallOnTable(method, name_, !shape_.options.expiry_attribute.empty(), request,
-                        [self = shared_from_this(), next](const TableAnswer& answer) {
-                          self->deadline_ = self->runtime_.router().Now() +
-                                            self->runtime_.router().options().timeout;
-                          (*self.*next)(answer.status());
-                        });
+    table_.sender().CallOnTable(method, name_, !shape_.options.expiry_attribute.empty(), request,
+                                [self = shared_from_this(), next](const TableAnswer& answer) {
+                                  self->deadline_ = self->runtime_.router().Now() +
+                                                    self->runtime_.router().options().timeout;
+                                  (*self.*next)(answer.status());
+                                });
   }
   void Fail(const absl::Status& error) { done_(CannotOpen(name_, shape_, error)); }
 
@@ -104,7 +102,7 @@ class TableOpening : public std::enable_shared_from_this<TableOpening> {
   void AwaitTable() {
     const model::TableSchema* const table = FindActiveTable(runtime_, name_);
     const Duration left = deadline_ - runtime_.router().Now();
-    if (table != nullptr) return done_(OpenedAs(runtime_, *table, shape_));
+    if (table != nullptr) return done_(OpenedAs(table_, *table, shape_));
     if (left <= Duration(0)) {
       return Fail(
           MakeError(ErrorKind::kTableInUse, "the table is being created or deleted; try again"));
@@ -112,10 +110,9 @@ class TableOpening : public std::enable_shared_from_this<TableOpening> {
     runtime_.router().WhenMapChanges(left, [self = shared_from_this()] { self->AwaitTable(); });
   }
 
-  client::RequestClient& client_;
-  const std::shared_ptr<void> client_owner_;
-  Runtime& runtime_;
-  const std::string name_;
+  const OpenedTable table_;
+  Runtime& runtime_ = table_.runtime();
+  const std::string& name_ = table_.name();
   const TableShape& shape_;
   const bool may_create_;
   Callback<OpenedTable> done_;
@@ -140,20 +137,21 @@ const TableShape& LocksShape() {
   return shape;
 }
 
-void OpenTableAsync(client::RequestClient& client, Runtime& runtime, absl::string_view name,
-                    const TableShape& shape, bool may_create, Callback<OpenedTable> done) {
-  const model::TableSchema* const table = FindActiveTable(runtime, name);
-  if (table != nullptr) return done(OpenedAs(runtime, *table, shape));
-  std::make_shared<TableOpening>(client, runtime, name, shape, may_create, std::move(done))
-      ->Start();
+void OpenTableAsync(OpenedTable unopened, const TableShape& shape, bool may_create,
+                    Callback<OpenedTable> done) {
+  const model::TableSchema* const table = FindActiveTable(unopened.runtime(), unopened.name());
+  if (table != nullptr) return done(OpenedAs(unopened, *table, shape));
+  std::make_shared<TableOpening>(std::move(unopened), shape, may_create, std::move(done))->Start();
 }
 
+// Only a Connection has a Runtime.
 absl::StatusOr<OpenedTable> OpenTable(Client& client, absl::string_view name,
                                       const TableShape& shape, bool may_create) {
   ASSIGN_OR_RETURN(Runtime* const runtime, Runtime::Of(client));
   return runtime->Wait(Future<absl::StatusOr<OpenedTable>>::Start([&](auto done) {
     const bool is_posted = runtime->Post([&, done] {
-      OpenTableAsync(static_cast<client::RequestClient&>(client), *runtime, name, shape, may_create,
+      auto* const connection = static_cast<client::Connection*>(&client);
+      OpenTableAsync({{std::shared_ptr<void>(), connection}, *runtime, name}, shape, may_create,
                      done);
     });
     if (!is_posted) done(Runtime::ClosedError());

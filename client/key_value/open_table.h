@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/key_value_runtime.h"
+#include "client/key_value/opened_table.h"
 
 namespace ringleader::key_value {
 
@@ -19,11 +19,6 @@ struct TableShape {
 const TableShape& BucketShape(bool must_be_ordered);
 const TableShape& LocksShape();
 
-struct OpenedTable {
-  Runtime* runtime = nullptr;
-  bool has_sort_key = false;
-};
-
 // Waits until the table is active, and checks its key and its expiry attribute. For a table in the
 // client's map it sends no request, and so needs neither a permission nor a metadata leader.
 //
@@ -32,8 +27,8 @@ struct OpenedTable {
 absl::StatusOr<OpenedTable> OpenTable(Client& client, absl::string_view name,
                                       const TableShape& shape, bool may_create);
 // Does the same on the executor. `done` may run before this returns.
-void OpenTableAsync(client::RequestClient& client, Runtime& runtime, absl::string_view name,
-                    const TableShape& shape, bool may_create, Callback<OpenedTable> done);
+void OpenTableAsync(OpenedTable unopened, const TableShape& shape, bool may_create,
+                    Callback<OpenedTable> done);
 
 }  // namespace ringleader::key_value
 

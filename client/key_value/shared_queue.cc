@@ -49,7 +49,7 @@ Future<absl::Status> LeaveSharedQueue(LockLine line, uint64_t id) {
   options.condition = "attribute_exists(tickets)";
   options.names = NamesInSharedQueue(id);
   auto removal = line.table().UpdateAsync(key, "REMOVE #ticket, #waiter", no_values, options);
-  const TableHandle::Written removed = co_await removal;
+  const OpenedTable::Written removed = co_await removal;
   if (!removed.ok()) co_return removed.status();
   auto reading = line.Read(0, 0, /*wants_shared_queue=*/true);
   const absl::StatusOr<LockLine::View> view = co_await reading;
@@ -61,7 +61,7 @@ Future<absl::Status> LeaveSharedQueue(LockLine line, uint64_t id) {
   const Attributes seen = {{":seen", Get<uint64_t>(view->shared_queue, "tickets").value_or(0)}};
   auto writing = next != waiters.end() ? line.Ring(next->id)
                                        : line.table().RemoveAsync(key, "tickets = :seen", seen);
-  const TableHandle::Written written = co_await writing;
+  const OpenedTable::Written written = co_await writing;
   co_return written.status();
 }
 

@@ -5,7 +5,7 @@
 #include "client/client_request.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/bucket_prefixes.h"
-#include "client/key_value/handles.h"
+#include "client/key_value/opened_table.h"
 #include "common/probes/mutants.h"
 #include "model/item_codec.h"
 
@@ -17,7 +17,7 @@ constexpr uint64_t kScanPassesMin = 4;
 constexpr uint64_t kScanPassesMax = 64;
 constexpr Duration kScanRepeatsFor = std::chrono::seconds(1);
 
-Future<absl::StatusOr<PrefixPage>> ReadStampedPage(const BucketHandle& bucket,
+Future<absl::StatusOr<PrefixPage>> ReadStampedPage(const OpenedTable& bucket,
                                                    data::v1::Request request,
                                                    const ScanProgress& progress) {
   request.set_validated_later(true);
@@ -26,14 +26,13 @@ Future<absl::StatusOr<PrefixPage>> ReadStampedPage(const BucketHandle& bucket,
   if (!progress.last_key.empty())
     scan.set_exclusive_start_key(model::EncodeItem(BucketItem(bucket, progress.last_key)));
   return Future<absl::StatusOr<PrefixPage>>::Start([&](auto done) {
-    Handles::ClientOf(bucket).Execute(
-        std::move(request), [done, bucket](const data::v1::Response& response) {
-          absl::StatusOr<PrefixPage> page =
-              PrefixPageOf(client::QueryPageOf(response), Handles::RuntimeOf(bucket).clock());
-          if (page.ok() && response.page().has_position())
-            page->stamps = response.page().position().series();
-          done(std::move(page));
-        });
+    bucket.Execute(std::move(request), [done, bucket](const data::v1::Response& response) {
+      absl::StatusOr<PrefixPage> page =
+          PrefixPageOf(client::QueryPageOf(response), bucket.runtime().clock());
+      if (page.ok() && response.page().has_position())
+        page->stamps = response.page().position().series();
+      done(std::move(page));
+    });
   });
 }
 
@@ -47,11 +46,11 @@ absl::Status ScanIsTorn(ErrorKind kind) {
 }  // namespace
 
 Future<absl::StatusOr<ScannedPart>> ScanOneState(
-    BucketHandle bucket, std::string prefix, ScanProgress progress,
+    OpenedTable bucket, std::string prefix, ScanProgress progress,
     std::function<bool(uint64_t bytes, Duration elapsed)> is_enough) {
   const absl::StatusOr<data::v1::Request> request = PrefixScan(bucket, prefix);
   if (!request.ok()) co_return InBucket(bucket, request.status());
-  const Clock& clock = Handles::RuntimeOf(bucket).clock();
+  const Clock& clock = bucket.runtime().clock();
   const Instant began = clock.Now();
   ScannedPart part;
   for (uint64_t bytes = 0;;) {

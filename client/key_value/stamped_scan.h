@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 
+#include "client/key_value/opened_table.h"
 #include "common/env/clock.h"
 #include "ringleader/bucket.h"
 
@@ -44,7 +45,7 @@ struct ScannedPart {
 //   kValidation       The entries exceed the limit of CheckEntriesBytes.
 //   UNIMPLEMENTED     A server of release 0.12 has returned no stamps.
 Future<absl::StatusOr<ScannedPart>> ScanOneState(
-    BucketHandle bucket, std::string prefix, ScanProgress progress,
+    OpenedTable bucket, std::string prefix, ScanProgress progress,
     std::function<bool(uint64_t bytes, Duration elapsed)> is_enough);
 
 }  // namespace ringleader::key_value

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "client/key_value_runtime.h"
+#include "client/key_value/key_value_runtime.h"
 
 namespace ringleader::key_value {
 

@@ -157,15 +157,15 @@ WatchHandle BucketHandle::WatchPrefix(absl::string_view prefix,
                                       WatchCallback<BucketEntries> callback) const {
   const auto changes = std::make_shared<key_value::PrefixChanges>();
   absl::StatusOr<std::string> watched = key_value::WatchKeyOfPrefix(name(), prefix);
-  if (const auto query = key_value::WatchedPrefix(*this, prefix); !query.ok())
+  if (const auto query = key_value::WatchedPrefix(*opened_, prefix); !query.ok())
     watched = query.status();
   return WatchHandle(key_value::StartSubscription(
       *runtime_, watched, std::bind_front(&key_value::PrefixChanges::Add, changes),
-      [bucket = *this, changes, report = std::move(callback),
+      [bucket = opened_, changes, report = std::move(callback),
        entries = absl::StatusOr<BucketEntries>(BucketEntries{.is_snapshot = true}),
        is_current = false](const absl::StatusOr<key_value::Snapshot>& read) mutable {
         const bool was_current = std::exchange(is_current, read.ok());
-        if (!read.ok()) return report(key_value::InBucket(bucket, read.status()));
+        if (!read.ok()) return report(key_value::InBucket(*bucket, read.status()));
         changes->MoveTo(*entries);
         if (!was_current || !entries->changed.empty()) report(entries);
       }));

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "client/bucket_format.h"
 #include "client/errors.h"
+#include "client/key_value/bucket_format.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "model/item_codec.h"

@@ -24,7 +24,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/watched_reads.h"
+#include "client/key_value/watched_reads.h"
 
 namespace ringleader::key_value {
 

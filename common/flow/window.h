@@ -32,10 +32,13 @@ class Window {
 
   uint64_t bytes() const { return bytes_; }
   uint64_t running() const { return running_; }
+  uint64_t running_bytes() const { return running_bytes_; }
   bool HasRoom() const;
   void Take(uint64_t bytes);
   // `queueing` is absent if the request shows nothing of the queues, as a failure or a cache hit.
   void Return(uint64_t bytes, std::optional<Duration> queueing);
+  // Frees the places of all running requests, which must not be returned any more.
+  void Forget() { running_ = running_bytes_ = 0; }
   // Returns the period if it has ended. `is_awaited` tells whether requests wait for room.
   std::optional<Period> Adapt(const Instant& now, bool is_awaited);
 

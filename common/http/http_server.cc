@@ -43,7 +43,15 @@ class HttpServer::Connection::Responder {
     // Outlive the task, if that is dropped and was the last that had the connection.
     const std::shared_ptr<Core> core = connection_->core_;
     const Strand strand = connection_->strand();
-    core->Post(strand, [connection = std::move(connection_), id = id_,
+    // A large response counts while it waits for the strand.
+    std::unique_ptr<flow::ByteBudget::Charge> held;
+    const HttpServerOptions& options = core->options();
+    if (response.body.size() > options.uncounted_body_bytes && options.budget && options.budget()) {
+      held = std::make_unique<flow::ByteBudget::Charge>(options.budget(),
+                                                        flow::ByteBudget::Use::kWork);
+      held->Set(response.body.size());
+    }
+    core->Post(strand, [connection = std::move(connection_), id = id_, charge = std::move(held),
                         response = std::move(response)]() mutable {
       connection->Answer(id, std::move(response));
     });
@@ -337,18 +345,28 @@ void HttpServer::Connection::Enqueue(uint64_t id, HttpResponse response) {
   CHECK(!open.answered);
   open.answered = true;
   const HttpServerOptions& options = core_->options();
-  if (response.is_repeatable && response.body.size() > options.uncounted_body_bytes) {
-    if (options.refusal && core_->unsent_bytes >= options.unsent_bytes_max) {
-      response = options.refusal(503, "too many responses are waiting for their clients");
-    }
-    unsent_bytes_ += response.body.size();
-    core_->unsent_bytes += response.body.size();
+  if (response.is_repeatable && response.body.size() > options.uncounted_body_bytes &&
+      options.budget) {
+    CountUnsent(response);
   }
   open.close_after |= response.close;
   const auto reason = http::obsolete_reason(http::int_to_status(response.status));
   open.out.push_back(EncodeHead(response, {reason.data(), reason.size()}, open.close_after,
                                 SystemClock().WallMicros()));
   if (!open.head_only && !response.body.empty()) open.out.push_back(std::move(response.body));
+}
+
+void HttpServer::Connection::CountUnsent(HttpResponse& response) {
+  if (!unsent_.has_value()) {
+    std::shared_ptr<flow::ByteBudget> budget = core_->options().budget();
+    if (budget == nullptr) return;
+    unsent_.emplace(std::move(budget), peer_, [weak = weak_from_this()] {
+      if (const auto self = weak.lock())
+        self->core_->Post(self->strand(), [self] { self->Close(); });
+    });
+  }
+  if (unsent_->MakeRoom()) return unsent_->Set(unsent_bytes_ += response.body.size());
+  response = core_->options().refusal(503, "too many responses are waiting for their clients");
 }
 
 void HttpServer::Connection::Write() {
@@ -403,7 +421,7 @@ void HttpServer::Connection::Written(const Error& error) {
   writing_.clear();
   const auto is_unsent = [](const Open& open) { return open.answered; };
   if (unsent_bytes_ != 0 && std::none_of(open_.begin(), open_.end(), is_unsent)) {
-    core_->unsent_bytes -= std::exchange(unsent_bytes_, 0);
+    unsent_->Set(unsent_bytes_ = 0);
   }
   if (close_after_write_) return Linger();
   if (open_.empty() && reading_ && !receiving_) Expect(read_deadline_, core_->options().idle_max);
@@ -448,7 +466,7 @@ void HttpServer::Connection::Close() {
   *has_left_ = true;
   for (const Open& open : open_) core_->GiveMemory(open.memory_bytes);
   open_.clear();
-  core_->unsent_bytes -= std::exchange(unsent_bytes_, 0);
+  if (unsent_bytes_ != 0) unsent_->Set(unsent_bytes_ = 0);
   read_deadline_.timer.cancel();
   write_deadline_.timer.cancel();
   Error ignored;

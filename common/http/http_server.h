@@ -38,6 +38,10 @@
 #include "common/http/http_message.h"
 #include "common/net/listener_policy.h"
 
+namespace ringleader::flow {
+class ByteBudget;
+}  // namespace ringleader::flow
+
 namespace ringleader {
 
 // Answers one request, once. Destroyed without a call, it answers 500.
@@ -63,9 +67,9 @@ struct HttpServerOptions {
   // If not 0, a body gets one second more than `request_max` for each so many bytes that it
   // announces.
   uint64_t body_bytes_per_second = 0;
-  // While so many bytes of repeatable responses wait for their peers, another large one is replaced
-  // by a refusal with status 503. Needs `refusal`.
-  uint64_t unsent_bytes_max = 128 << 20;
+  // Returns the budget in which large repeatable responses count until their peers have taken them,
+  // or null. A response without room is replaced by a refusal with status 503. Needs `refusal`.
+  std::function<std::shared_ptr<flow::ByteBudget>()> budget;
   // Builds the response to a request that the server itself refuses. If it is set, a request that
   // arrives too slowly is refused with 408; otherwise its connection is closed without a response.
   std::function<HttpResponse(int status, absl::string_view reason)> refusal;

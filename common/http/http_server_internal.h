@@ -24,6 +24,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/mutex.h"
+#include "common/flow/byte_budget.h"
 #include "common/flow/standing_queue.h"
 #include "common/http/http_server.h"
 #include "common/http/tls_stream.h"
@@ -79,7 +80,6 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
 
   ConnectionPacer pacer{SystemClock()};
   std::atomic<uint64_t> requests{0}, refused{0}, timed_out{0};
-  std::atomic<uint64_t> unsent_bytes{0};  // of repeatable responses that peers have not taken yet
   std::atomic<size_t> allocated{0};  // connections, including closed ones that are not freed yet
 
  private:
@@ -179,6 +179,7 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   void ReadFailed(const Error& error);
   void Refuse(int status, absl::string_view why);
   void Enqueue(uint64_t id, HttpResponse response);
+  void CountUnsent(HttpResponse& response);
   void Write();
   bool WriteAtOnce(std::vector<asio::const_buffer>& pieces);
   void Written(const Error& error);
@@ -207,7 +208,8 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   uint64_t next_id_ = 0;
   uint64_t open_bytes_ = 0;
   std::vector<std::string> writing_;
-  uint64_t unsent_bytes_ = 0;  // this connection's part of Core::unsent_bytes
+  uint64_t unsent_bytes_ = 0;                       // of large repeatable responses
+  std::optional<flow::ByteBudget::Reader> unsent_;  // counts them
   bool reading_ = false;
   bool receiving_ = false;  // the first byte of a request is here and the last is not
   bool body_open_ = false;  // that request is the last of `open_`: its header is complete

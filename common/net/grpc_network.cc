@@ -5,6 +5,7 @@
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/async_generic_service.h>
+#include <grpcpp/resource_quota.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/server.h>
@@ -109,6 +110,7 @@ class GrpcListener : public Listener {
       return Admit(is_standard ? *standard : *service, context, std::move(call));
     };
     builder.RegisterAsyncGenericService(&generic_);
+    if (options.arriving_bytes_max != 0) BoundArrivals(options.arriving_bytes_max, builder);
     builder.SetMaxReceiveMessageSize(options.message_bytes_max);
     builder.SetMaxSendMessageSize(options.message_bytes_max);
     // Without this two processes can share a port, and each gets half of the other's calls.
@@ -133,7 +135,7 @@ class GrpcListener : public Listener {
       return ListenError(address, logged);
     }
     for (auto& queue : queues) {
-      std::make_shared<ServerCall>(live_, generic_, admit_, queue.get())->Await();
+      std::make_shared<ServerCall>(live_, generic_, admit_, turns_.get(), queue.get())->Await();
       const size_t number = queues.size() == 1 ? 0 : queues_.size() + 1;
       queues_.push_back(
           std::make_shared<DrivenQueue>(std::move(queue), /*has_turns=*/true, number));
@@ -157,6 +159,19 @@ class GrpcListener : public Listener {
  private:
   using Milliseconds = std::chrono::milliseconds;
   using SocketIntake = grpc::experimental::ExternalConnectionAcceptor;
+
+  // Beyond its quota, gRPC ends streams at random, so the quota is only the last resort. With
+  // little memory, the requests take turns before that. The windows of HTTP/2 must then stay small,
+  // or a request would arrive without being read.
+  void BoundArrivals(uint64_t bytes_max, grpc::ServerBuilder& builder) {
+    constexpr uint64_t kAmpleBytes = 1 << 30;
+    constexpr uint64_t kBytesPerTurn = 32 << 20;
+    grpc::ResourceQuota quota;
+    builder.SetResourceQuota(quota.Resize(bytes_max));
+    if (bytes_max >= kAmpleBytes) return;
+    builder.AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+    turns_ = std::make_unique<ReadTurns>(std::max<uint64_t>(2, bytes_max / kBytesPerTurn));
+  }
 
   // gRPC cannot screen connections, so a listener with a policy accepts them itself.
   absl::Status AddPort(absl::string_view address, const ListenerPolicy& policy,
@@ -195,6 +210,10 @@ class GrpcListener : public Listener {
                           .call = std::move(call)};
     const HostPort peer = ParseGrpcPeer(incoming.peer);
     incoming.source_ip = peer.host;
+    if (context.deadline() != std::chrono::system_clock::time_point::max()) {
+      incoming.timeout =
+          std::max<Duration>(context.deadline() - std::chrono::system_clock::now(), Duration(1));
+    }
     if (policy_.tls != nullptr) {
       acceptor_->Confirm(peer);
       if (const std::optional<PeerRole> role = VerifiedRoleOf(context); role.has_value()) {
@@ -219,6 +238,7 @@ class GrpcListener : public Listener {
 
   ListenerPolicy policy_;
   AdmitCall admit_;
+  std::unique_ptr<ReadTurns> turns_;          // null: every call reads at once
   std::unique_ptr<SocketAcceptor> acceptor_;  // null: gRPC accepts connections itself
   std::unique_ptr<SocketIntake> tls_intake_;
   std::unique_ptr<SocketIntake> plain_intake_;

@@ -24,6 +24,7 @@
 #include "common/net/live_calls.h"
 #include "common/net/network.h"
 #include "common/net/probe_call.h"
+#include "common/net/read_turns.h"
 
 namespace ringleader::grpc_calls {
 
@@ -350,13 +351,15 @@ class ClientCall : public GrpcCall {
 using AdmitCall = std::function<absl::StatusOr<std::unique_ptr<CallHandler>>(
     const grpc::GenericServerContext&, std::shared_ptr<Call>)>;
 
-class ServerCall : public GrpcCall {
+class ServerCall : public GrpcCall, private ReadTurns::Reader {
  public:
+  // `turns` may be null.
   ServerCall(LiveCalls& live, grpc::AsyncGenericService& generic, const AdmitCall& admit,
-             grpc::ServerCompletionQueue* queue)
+             ReadTurns* turns, grpc::ServerCompletionQueue* queue)
       : GrpcCall(live, /*queue_bytes_max=*/64 << 20),
         generic_(generic),
         admit_(admit),
+        turns_(turns),
         completions_(queue) {}
 
   void Cancel() override { context_.TryCancel(); }
@@ -392,6 +395,12 @@ class ServerCall : public GrpcCall {
            method.find("/Watch") == std::string_view::npos;
   }
 
+  // Other calls come from the cluster's own servers, or are streams that always read.
+  static bool HasOneRequest(std::string_view method) {
+    return method.starts_with("/ringleader.kv.v1.KeyValue/") ||
+           method == "/ringleader.data.v1.Data/Execute";
+  }
+
   void OnDrained() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     Began();
     stream_.Finish(ToGrpc(*finishing_), &on_finished_);
@@ -399,8 +408,9 @@ class ServerCall : public GrpcCall {
 
   void Arrived(bool ok) {
     if (!ok) return Ended();  // the server is shutting down
-    std::make_shared<ServerCall>(live_, generic_, admit_, completions_)->Await();
+    std::make_shared<ServerCall>(live_, generic_, admit_, turns_, completions_)->Await();
     auto handler = admit_(context_, shared_from_this());
+    needs_turn_ = turns_ != nullptr && handler.ok() && HasOneRequest(context_.method());
     {
       MutexLock lock(mutex_);
       Began();  // on_done_, which comes once a call has arrived
@@ -409,17 +419,36 @@ class ServerCall : public GrpcCall {
       if (handler.ok()) {
         handler_ = *std::move(handler);
         Began();
-        stream_.Read(&received_, &on_read_);
+        if (!needs_turn_) stream_.Read(&received_, &on_read_);
         if (!queue_.empty()) WriteNext();
       } else if (!finishing_.has_value()) {
         finishing_ = handler.status();
       }
       if (finishing_.has_value() && !writing_) OnDrained();
     }
+    if (needs_turn_) ReadInTurn(true);
     Ended();
   }
 
+  // The wait for a turn and the first read are one operation.
+  void ReadInTurn(bool /*has_slept*/) {
+    if (done_) return Ended();
+    if (!turns_->Ask(*this, context_.peer(), SystemClock().Now())) return;
+    MutexLock lock(mutex_);
+    stream_.Read(&received_, &on_read_);
+  }
+  void Sleep() override {
+    if (!alarm_.has_value()) alarm_.emplace();
+    alarm_->Set(completions_, std::chrono::system_clock::now() + std::chrono::milliseconds(500),
+                &on_turn_);
+  }
+  void Wake() override { alarm_->Cancel(); }
+  void LeaveTurns() {
+    if (std::exchange(needs_turn_, false)) turns_->Leave(*this, SystemClock().Now());
+  }
+
   void Read(bool ok) {
+    LeaveTurns();
     if (handler_ != nullptr) {
       if (ok) {
         handler_->OnMessage(FromBuffer(received_));
@@ -439,6 +468,7 @@ class ServerCall : public GrpcCall {
 
   void Done(bool) {
     done_ = true;
+    LeaveTurns();
     std::optional<absl::Status> given;
     {
       MutexLock lock(mutex_);
@@ -454,10 +484,15 @@ class ServerCall : public GrpcCall {
 
   grpc::AsyncGenericService& generic_;
   const AdmitCall& admit_;
+  ReadTurns* const turns_;
   grpc::ServerCompletionQueue* const completions_;
   grpc::GenericServerContext context_;
   grpc::GenericServerAsyncReaderWriter stream_{&context_};
-  bool done_ = false;  // the queue's thread only
+  // Only the queue's thread uses these two.
+  bool done_ = false;
+  bool needs_turn_ = false;
+  std::optional<grpc::Alarm> alarm_;  // under the lock of `turns_`
+  Step<ServerCall> on_turn_{this, &ServerCall::ReadInTurn};
   Step<ServerCall> on_arrived_{this, &ServerCall::Arrived};
   Step<ServerCall> on_read_{this, &ServerCall::Read};
   Step<ServerCall> on_written_{this, &ServerCall::WriteCompleted};

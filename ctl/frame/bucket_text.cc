@@ -1,7 +1,7 @@
 #include "ctl/frame/bucket_text.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/bucket_format.h"
+#include "client/key_value/bucket_format.h"
 #include "common/base/status.h"
 #include "common/options/help_text.h"
 #include "ctl/frame/hints.h"

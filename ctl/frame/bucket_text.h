@@ -1,4 +1,5 @@
-// Recognizes a bucket (client/bucket_format.h), and shows its keys and values as text. Pure.
+// Recognizes a bucket (client/key_value/bucket_format.h), and shows its keys and values as text.
+// Pure.
 #ifndef RINGLEADER_CTL_FRAME_BUCKET_TEXT_H_
 #define RINGLEADER_CTL_FRAME_BUCKET_TEXT_H_
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "client/key_value_runtime.h"
+#include "client/key_value/key_value_runtime.h"
 
 namespace ringleader::ctl {
 

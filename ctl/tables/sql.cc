@@ -12,7 +12,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/bucket_format.h"
+#include "client/key_value/bucket_format.h"
 #include "ctl/frame/bucket_text.h"
 #include "ctl/frame/cluster_facts.h"
 #include "ctl/frame/context.h"

@@ -2,11 +2,13 @@
 #ifndef RINGLEADER_GATEWAY_CONSOLE_CALL_H_
 #define RINGLEADER_GATEWAY_CONSOLE_CALL_H_
 
+#include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "access/authorizer.h"
+#include "gateway/calls/call_path.h"
 
 namespace ringleader::console {
 
@@ -15,6 +17,8 @@ struct ConsoleCall {
   std::string body;
   access::CallerPtr caller;                  // null: the call needs no permission
   access::Authorizer* authorizer = nullptr;  // set if there is a caller
+  std::shared_ptr<gateway::CallPath> path;
+  flow::DepartureFlag has_left;
 };
 
 // Runs once, on any thread, with the response's JSON or an error of dynamodb/errors.h.

@@ -170,7 +170,9 @@ void ServeCall(const Sources& sources, const HttpRequest& request, const std::st
       {.method = std::string(method),
        .body = request.body,
        .caller = *caller,
-       .authorizer = *caller == nullptr ? nullptr : &sources.authenticator->authorizer()},
+       .authorizer = *caller == nullptr ? nullptr : &sources.authenticator->authorizer(),
+       .path = sources.door.calls(),
+       .has_left = request.has_left},
       [send = std::move(respond)](absl::StatusOr<std::string> json) mutable {
         HttpResponse response =
             json.ok() ? Page(200, kJsonType, *std::move(json)) : ErrorPage(json.status());
@@ -202,6 +204,9 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
       return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kUnknownOperation,
                                                   "The console has no such call")));
     }
+    // Calls for items pass the gateway's admission instead.
+    if (IsItemCall(method))
+      return ServeCall(sources, request, request_id, method, *action, std::move(respond));
     if (polls.use_count() > kPollsMax) {
       return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kThrottling,
                                                   "Too many console requests are in progress")));

@@ -7,7 +7,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "access/request_authorization.h"
 #include "client/routing/incarnation.h"
 #include "common/base/status.h"
 #include "dynamodb/errors.h"
@@ -15,6 +14,8 @@
 #include "dynamodb/request/arn.h"
 #include "dynamodb/request/expressions.h"
 #include "dynamodb/request/parser.h"
+#include "gateway/calls/gateway_call.h"
+#include "gateway/dynamodb/backend.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/operations/operation_table.h"
 #include "model/item_codec.h"
@@ -52,35 +53,8 @@ absl::StatusOr<data::v1::Request> ParseItemCall(const ConsoleCall& call) {
   return request;
 }
 
-absl::Status ItemCallError(const data::v1::Response& response) {
-  using dynamodb::ErrorType;
-  switch (response.error()) {
-    case data::v1::ERROR_NONE:
-      return absl::OkStatus();
-    case data::v1::ERROR_TRANSACTION_CANCELED:
-      if (response.results_size() == 1 && response.results(0).error() != data::v1::ERROR_NONE)
-        return ItemCallError(response.results(0));
-      [[fallthrough]];
-    case data::v1::ERROR_TRANSACTION_CONFLICT:
-      return dynamodb::ApiError(ErrorType::kTransactionConflict,
-                                "A transaction is using the item. Try again");
-    case data::v1::ERROR_ITEM_CHANGED:
-    case data::v1::ERROR_CONDITION_FAILED:
-      return dynamodb::ConditionFailed("");
-    case data::v1::ERROR_VALIDATION:
-      return dynamodb::ValidationError(response.message());
-    case data::v1::ERROR_TABLE_NOT_FOUND:
-    case data::v1::ERROR_TABLE_IN_USE:
-      return dynamodb::ApiError(ErrorType::kResourceNotFound, response.message());
-    case data::v1::ERROR_RESOURCE_EXHAUSTED:
-      return dynamodb::ApiError(ErrorType::kThrottling, response.message());
-    default:
-      return dynamodb::ApiError(ErrorType::kServiceUnavailable, response.message());
-  }
-}
-
 absl::StatusOr<std::string> ItemCallJson(const data::v1::Response& response) {
-  RETURN_IF_ERROR(ItemCallError(response));
+  if (response.error() != data::v1::ERROR_NONE) return dynamodb::DataError(response);
   dynamodb::JsonWriter json;
   if (response.found()) {
     ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(response.item()));
@@ -99,21 +73,24 @@ bool IsItemCall(absl::string_view method) {
 }
 
 void RunItemCall(gateway::Worker& worker, const ConsoleCall& call, CallDone done) {
-  absl::StatusOr<data::v1::Request> action = ParseItemCall(call);
-  if (!action.ok()) return done(action.status());
-  // A policy sees the single write that the user has asked for, and not its transaction.
-  if (call.caller != nullptr) {
-    const absl::Status allowed =
-        access::AuthorizeRequest(*call.authorizer, call.caller, *action, {call.method});
-    if (!allowed.ok()) return done(dynamodb::AccessError(allowed));
+  absl::StatusOr<data::v1::Request> request = ParseItemCall(call);
+  if (!request.ok()) return done(request.status());
+  gateway::RequestAdmission::Arrival arrival = gateway::ArrivalOf(*request);
+  arrival.has_left = call.has_left;
+  const auto served = std::make_shared<gateway::GatewayCall>(call.path, std::move(arrival),
+                                                             /*is_read=*/request->has_get());
+  served->Identify(
+      {.caller = call.caller, .authorizer = call.authorizer, .api_operation = call.method});
+  if (const absl::Status allowed = served->Authorize(*request); !allowed.ok()) {
+    served->Count(served->table(), serving::TableResult::kClientError, served->Elapsed());
+    return done(dynamodb::AccessError(allowed));
   }
-  data::v1::Request request;
-  *(action->has_get() ? &request : request.mutable_transact_write()->add_actions()) =
-      *std::move(action);
-  worker.Execute(std::move(request),
-                 [reply = std::move(done)](const data::v1::Response& response) mutable {
-                   reply(ItemCallJson(response));
-                 });
+  served->Serve(worker, *std::move(request),
+                [served, reply = std::move(done)](const data::v1::Response& response) mutable {
+                  if (const auto result = serving::TableResultOf(response))
+                    served->Count(served->table(), *result, served->Elapsed());
+                  reply(ItemCallJson(response));
+                });
 }
 
 }  // namespace ringleader::console

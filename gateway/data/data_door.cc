@@ -8,6 +8,7 @@
 #include "client/routing/router.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
+#include "gateway/calls/gateway_call.h"
 #include "model/large_items.h"
 
 namespace ringleader::gateway {
@@ -41,10 +42,12 @@ gateway::WorkerOptions WorkerOptionsOf(const DataDoorOptions& options, size_t nu
   return worker;
 }
 
-serving::DataServerOptions ReportingTo(serving::Activity& activity,
-                                       serving::DataServerOptions server) {
+serving::DataServerOptions ServerOptionsOf(serving::Activity& activity,
+                                           std::shared_ptr<flow::ByteBudget> budget,
+                                           serving::DataServerOptions server) {
   server.on_slow = std::bind_front(&serving::Activity::AddSlowGrpc, &activity);
   server.tables = &activity.tables();
+  server.budget = std::move(budget);
   return server;
 }
 
@@ -87,12 +90,25 @@ struct SilenceSharer {
   std::map<std::string, Instant> shared = {};
 };
 
-class DoorPath final : public gateway::DataPath {
- public:
-  DoorPath(DataDoor& door, Worker& home) : door_(door), home_(home) {}
+}  // namespace
 
-  void Execute(data::v1::Request request, client::ResponseCallback done) override {
-    door_.Execute(home_, std::move(request), std::move(done));
+class DataDoor::Path final : public DataPath {
+ public:
+  Path(DataDoor& door, size_t number) : door_(door), number_(number), home_(door.worker(number)) {}
+
+  void ExecuteFor(flow::Callers callers, data::v1::Request request,
+                  client::ResponseCallback done) override {
+    door_.activity_->Observe(request, &done);
+    Worker& chosen = door_.worker(door_.NumberOfWorker(request, number_));
+    if (&chosen != &home_) {
+      done = [&home = home_, &chosen, reply = std::move(done)](Response response) mutable {
+        if (!chosen.executor().IsCurrent()) return reply(std::move(response));
+        home.executor().Post([later = std::move(reply), answer = std::move(response)]() mutable {
+          later(std::move(answer));
+        });
+      };
+    }
+    chosen.ExecuteFor(std::move(callers), std::move(request), std::move(done));
   }
   uint32_t cluster_version() const override { return home_.cluster_version(); }
   uint64_t formation() const override { return home_.formation(); }
@@ -102,23 +118,22 @@ class DoorPath final : public gateway::DataPath {
 
  private:
   DataDoor& door_;
+  const size_t number_;
   Worker& home_;
 };
-
-}  // namespace
 
 DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& threads, Clock& clock,
                    Random random)
     : clock_(clock),
       caches_(CountCaches(options)),
-      server_(clock, ReportingTo(*activity_, options.server),
+      server_(clock, ServerOptionsOf(*activity_, budget_, options.server),
               [this](std::vector<serving::DataRequest> requests) { Take(std::move(requests)); }) {
   CHECK_GE(options.workers, size_t{1});
   for (size_t number = 0; number < options.workers; ++number) {
     workers_.push_back(std::make_unique<Worker>(WorkerOptionsOf(options, number),
                                                 threads.Start(WorkerName(number)), network, clock,
                                                 random));
-    paths_.push_back(std::make_unique<DoorPath>(*this, *workers_.back()));
+    paths_.push_back(std::make_unique<Path>(*this, number));
     workers_.back()->router_for_setup().TimeSlowRequests(
         [this](const data::v1::Request& request, Duration elapsed, data::v1::Timing& timing) {
           if (activity_->IsSlow(elapsed))
@@ -129,6 +144,7 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
   for (size_t number = 0; number < caches_; ++number)
     caches[number] = worker(number).cached_reads();
   for (const auto& each : workers_) each->ReleaseBeforeWritesIn(caches);
+  calls_ = std::make_shared<CallPath>(budget_, *activity_, worker(0).executor());
   relay_ = std::make_unique<gateway::NodeRelay>(network, worker(0).executor());
   if (options.probes_links) {
     links_ =
@@ -138,14 +154,14 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
   for (const auto& each : workers_)
     each->router_for_setup().ReportSilenceTo(SilenceSharer{workers_, *each, links_.get(), clock});
   key_value_ = std::make_unique<KeyValueService>(
-      KeyValueParts{network, threads, clock, activity_->tables(), options.server.authorizer,
-                    options.cache.name},
+      KeyValueParts{network, threads, clock, calls_, options.server.authorizer, options.cache.name},
       paths_, random);
 }
 
 // The workers post to each other, so all stop before any is destroyed.
 DataDoor::~DataDoor() {
   for (const auto& each : workers_) each->executor().Stop();
+  calls_->Close();
 }
 
 // Worker 0 comes last, so that the others have queued every map that it has.
@@ -198,38 +214,29 @@ std::vector<std::pair<std::string, Executor*>> DataDoor::Executors() const {
   return all;
 }
 
-Worker& DataDoor::WorkerOf(const data::v1::Request& request, Worker& otherwise) const {
+size_t DataDoor::NumberOfWorker(const data::v1::Request& request, size_t otherwise) const {
   if (caches_ == 0 || !(request.has_get() || request.has_query())) return otherwise;
   const std::string& key =
       request.has_get() ? request.get().key() : request.query().expressions().values();
-  return *CacheOf(caches_ == 1 ? 0 : crc32c::Value(key));
-}
-
-void DataDoor::Execute(Worker& home, data::v1::Request request, client::ResponseCallback done) {
-  activity_->Observe(request, &done);
-  Worker& chosen = WorkerOf(request, home);
-  if (&chosen == &home) return home.Execute(std::move(request), std::move(done));
-  chosen.Execute(
-      std::move(request), [&home, &chosen, reply = std::move(done)](Response response) mutable {
-        if (!chosen.executor().IsCurrent()) return reply(std::move(response));
-        home.executor().Post([later = std::move(reply), answer = std::move(response)]() mutable {
-          later(std::move(answer));
-        });
-      });
+  return caches_ == 1 ? 0 : crc32c::Value(key) % caches_;
 }
 
 // A frame stays with one worker, so that its requests share frames to the nodes too.
 void DataDoor::Take(std::vector<serving::DataRequest> requests) {
-  Worker& home = worker(frames_.fetch_add(1, std::memory_order_relaxed));
+  const size_t home = frames_.fetch_add(1, std::memory_order_relaxed);
   for (serving::DataRequest& each : requests) {
-    if (model::IsReservedTable(each.request.table_name())) {
+    if (NamesReservedTable(each.request)) {
       each.respond(Reserved(each.request.id()));
     } else if (refuses_grpc_) {
       each.respond(gateway::UnavailableResponse(each.request.id(), "The gateway is stopping."));
     } else {
-      activity_->Observe(each.request, &each.respond);
-      Worker& chosen = WorkerOf(each.request, home);
-      chosen.Execute(std::move(each.request), std::move(each.respond));
+      RequestAdmission::Arrival arrival = ArrivalOf(each.request);
+      arrival.has_left = std::move(each.has_left);
+      const bool is_read = serving::TableAccessOf(each.request) == serving::TableAccess::kRead;
+      // An answer needs no particular thread, so a read starts at the worker that caches it.
+      DataPath& chosen = path(NumberOfWorker(each.request, home));
+      std::make_shared<GatewayCall>(calls_, std::move(arrival), is_read)
+          ->Serve(chosen, std::move(each.request), std::move(each.respond));
     }
   }
 }
@@ -256,6 +263,7 @@ void DataDoor::Collect(absl::string_view program, MetricSink& sink) const {
       activity_->tables().AddHits(table, serving::HitPlace::kGateway, hits);
   }
   activity_->Collect(sink);
+  calls_->Collect(sink);
   key_value_->Collect(sink);
   const CacheStatistics cache = cache_statistics();
   const auto name = [program](absl::string_view end) {

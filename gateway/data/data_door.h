@@ -25,6 +25,7 @@
 #include "common/env/executor.h"
 #include "common/env/random.h"
 #include "common/net/network.h"
+#include "gateway/calls/call_path.h"
 #include "gateway/data/door_links.h"
 #include "gateway/grpc/node_relay.h"
 #include "gateway/key_value/key_value_service.h"
@@ -68,10 +69,6 @@ class DataDoor : public Service {
   // Serves Detours.Exchange, which only a coordinator offers.
   Service& detours() const { return *relay_; }
 
-  // Executes a request like Worker::Execute of `home`, but a Get or Query at the worker that caches
-  // it.
-  void Execute(gateway::Worker& home, data::v1::Request request, client::ResponseCallback done);
-
   // See Worker::ApplyMap.
   void ApplyMap(coordinator::v1::MapUpdate update, const std::function<void()>& on_misfit);
 
@@ -95,7 +92,8 @@ class DataDoor : public Service {
   size_t workers() const { return workers_.size(); }
   // Any number selects a worker.
   gateway::Worker& worker(size_t number) const { return *workers_[number % workers_.size()]; }
-  // Returns the path that calls Execute with this worker as its home.
+  // Returns a path whose callbacks run at this worker. A Get or a Query goes through the worker
+  // that caches it.
   gateway::DataPath& path(size_t number) const { return *paths_[number % paths_.size()]; }
   // Returns the worker whose cache holds the key with this hash, or null if nothing is cached.
   gateway::Worker* CacheOf(uint32_t hash) const {
@@ -104,6 +102,7 @@ class DataDoor : public Service {
   std::vector<std::pair<std::string, Executor*>> Executors() const;
   Clock& clock() const { return clock_; }
   serving::Activity& activity() const { return *activity_; }
+  const std::shared_ptr<CallPath>& calls() const { return calls_; }
 
   const RequestMetrics& metrics() const { return server_.metrics(); }
   CacheStatistics cache_statistics() const;
@@ -116,11 +115,15 @@ class DataDoor : public Service {
   }
 
  private:
-  gateway::Worker& WorkerOf(const data::v1::Request& request, gateway::Worker& otherwise) const;
+  class Path;
+
+  size_t NumberOfWorker(const data::v1::Request& request, size_t otherwise) const;
   void Take(std::vector<serving::DataRequest> requests);
 
   Clock& clock_;
   const std::unique_ptr<serving::Activity> activity_ = std::make_unique<serving::Activity>(clock_);
+  const std::shared_ptr<flow::ByteBudget> budget_ = CallPath::NewBudget(clock_);
+  std::shared_ptr<CallPath> calls_;
   const size_t caches_;  // the first workers have one each
   std::vector<std::unique_ptr<gateway::Worker>> workers_;
   std::vector<std::unique_ptr<gateway::DataPath>> paths_;

@@ -8,6 +8,7 @@
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "dynamodb/errors.h"
+#include "gateway/calls/gateway_call.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/sdk_call.h"
 #include "gateway/workers/data_path.h"
@@ -50,32 +51,6 @@ absl::Status ThrottlingError(const data::v1::Response& response) {
       absl::StrCat(index.empty() ? "Table" : "Index", response.throttled_reads() ? "Read" : "Write",
                    is_provisioned ? "Provisioned" : "MaxOnDemand", "ThroughputExceeded"),
       absl::StrCat(response.throttled_table(), index.empty() ? "" : "/index/", index));
-}
-
-absl::Status DataError(const data::v1::Response& response) {
-  switch (response.error()) {
-    case data::v1::ERROR_VALIDATION:
-      return model::WithCause(static_cast<model::ErrorCause>(response.cause()),
-                              ValidationError(response.message()));
-    case data::v1::ERROR_CONDITION_FAILED:
-      return FailedCondition(response);
-    case data::v1::ERROR_TABLE_NOT_FOUND:
-    case data::v1::ERROR_TABLE_IN_USE:
-      return NoSuchTable();
-    case data::v1::ERROR_TRANSACTION_CONFLICT:
-      return ApiError(ErrorType::kTransactionConflict, "Transaction is ongoing for the item");
-    case data::v1::ERROR_TOKEN_MISMATCH:
-      return ApiError(ErrorType::kIdempotentParameterMismatch, response.message());
-    case data::v1::ERROR_TRIMMED:
-      return ApiError(ErrorType::kTrimmedDataAccess, response.message());
-    case data::v1::ERROR_RESOURCE_EXHAUSTED:
-      return ThrottlingError(response);
-    case data::v1::ERROR_UNAVAILABLE:
-    case data::v1::ERROR_DEADLINE:
-      return ApiError(ErrorType::kServiceUnavailable, response.message());
-    default:
-      return ApiError(ErrorType::kInternalServerError, response.message());
-  }
 }
 
 void DeliverResponse(data::v1::Response response, Callback<data::v1::Response>& done) {
@@ -129,19 +104,50 @@ bool ReadsGlobalIndex(const data::v1::Request& request, const client::ClusterMap
 
 }  // namespace
 
+absl::Status DataError(const data::v1::Response& response) {
+  switch (response.error()) {
+    case data::v1::ERROR_VALIDATION:
+      return model::WithCause(static_cast<model::ErrorCause>(response.cause()),
+                              ValidationError(response.message()));
+    case data::v1::ERROR_CONDITION_FAILED:
+    case data::v1::ERROR_ITEM_CHANGED:
+      return FailedCondition(response);
+    case data::v1::ERROR_TABLE_NOT_FOUND:
+    case data::v1::ERROR_TABLE_IN_USE:
+      return NoSuchTable();
+    case data::v1::ERROR_TRANSACTION_CONFLICT:
+      return ApiError(ErrorType::kTransactionConflict, "Transaction is ongoing for the item");
+    case data::v1::ERROR_TOKEN_MISMATCH:
+      return ApiError(ErrorType::kIdempotentParameterMismatch, response.message());
+    case data::v1::ERROR_TRIMMED:
+      return ApiError(ErrorType::kTrimmedDataAccess, response.message());
+    case data::v1::ERROR_RESOURCE_EXHAUSTED:
+      return ThrottlingError(response);
+    case data::v1::ERROR_UNAVAILABLE:
+    case data::v1::ERROR_DEADLINE:
+      return ApiError(ErrorType::kServiceUnavailable, response.message());
+    default:
+      return ApiError(ErrorType::kInternalServerError, response.message());
+  }
+}
+
 int64_t Backend::NowMs() const { return clock_.WallMicros() / 1000; }
 
-std::shared_ptr<Backend> Backend::For(std::shared_ptr<const CallAccess> access,
+std::shared_ptr<Backend> Backend::For(std::shared_ptr<gateway::GatewayCall> call,
+                                      std::shared_ptr<const CallAccess> access,
                                       bool is_caching) const {
   auto backend = std::make_shared<Backend>(*this);
+  backend->call_ = std::move(call);
   backend->access_ = std::move(access);
   backend->is_caching_ = is_caching && !MUTANT("caching-client-asks-follower");
   return backend;
 }
 
 absl::Status Backend::Authorize(data::v1::Request& request) const {
-  return access_ == nullptr ? absl::OkStatus() : access_->AuthorizeRequest(request);
+  return access_ == nullptr ? absl::OkStatus() : AccessError(call_->Authorize(request));
 }
+
+bool Backend::Hold(uint64_t bytes) { return call_ == nullptr || call_->Hold(bytes); }
 
 bool Backend::Admit(data::v1::Request& request, Callback<data::v1::Response>& done) {
   const absl::Status status = Authorize(request);
@@ -191,8 +197,13 @@ void Backend::RunAuthorized(data::v1::Request request, bool is_consistent,
   SendRead(std::move(request), is_consistent, std::move(done));
 }
 
+void Backend::SendNative(data::v1::Request request, client::ResponseCallback done) {
+  if (call_ == nullptr) return path_.Execute(std::move(request), std::move(done));
+  call_->Execute(path_, std::move(request), std::move(done));
+}
+
 void Backend::Send(data::v1::Request request, Callback<data::v1::Response> done) {
-  path_.Execute(std::move(request), [done = std::move(done)](data::v1::Response response) mutable {
+  SendNative(std::move(request), [done = std::move(done)](data::v1::Response response) mutable {
     DeliverResponse(std::move(response), done);
   });
 }
@@ -203,8 +214,8 @@ void Backend::SendRead(data::v1::Request request, bool is_consistent,
     return Send(std::move(request), std::move(done));
   data::v1::Request first = request;
   first.set_timeout_ms(kLeaderReadTimeoutMs);
-  path_.Execute(std::move(first), [this, request = std::move(request),
-                                   done = std::move(done)](data::v1::Response response) mutable {
+  SendNative(std::move(first), [this, request = std::move(request),
+                                done = std::move(done)](data::v1::Response response) mutable {
     const bool was_held = response.throttling() == data::v1::THROTTLING_TABLE_QUEUE &&
                           (request.has_scan() || request.is_patient());
     if (!was_held && response.error() != data::v1::ERROR_UNAVAILABLE &&

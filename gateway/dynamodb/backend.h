@@ -29,6 +29,7 @@
 
 namespace ringleader::gateway {
 class DataPath;
+class GatewayCall;
 }  // namespace ringleader::gateway
 
 namespace ringleader::dynamodb {
@@ -43,6 +44,9 @@ using Callback = absl::AnyInvocable<void(absl::StatusOr<T>)>;
 // A response above this size is encoded on a bulk executor, where it delays no small one.
 inline constexpr size_t kBulkBytesMin = 32 << 10;
 
+// Converts the error of a native response to one of errors.h.
+absl::Status DataError(const data::v1::Response& response);
+
 // The state that all backends of a gateway share. Thread-safe.
 class BackendState {
  public:
@@ -55,14 +59,11 @@ class BackendState {
     MutexLock lock(mutex_);
     return random_.Next() | 1;  // 0 means none
   }
-  // The bytes of items that all running BatchGetItem calls have collected.
-  std::atomic<uint64_t>& batch_bytes() { return batch_bytes_; }
   // The state of encryption that the metadata leader has last reported.
   std::atomic<meta::Encryption>& encryption() { return encryption_; }
 
  private:
   const LocalOptions local_;
-  std::atomic<uint64_t> batch_bytes_{0};
   std::atomic<meta::Encryption> encryption_{meta::ENCRYPTION_NONE};
   Mutex mutex_;
   Random random_ ABSL_GUARDED_BY(mutex_);
@@ -73,9 +74,10 @@ class Backend {
   // The arguments outlive every call of a method.
   Backend(gateway::DataPath& path, Clock& clock, Executor& bulk, BackendState& state)
       : path_(path), clock_(clock), bulk_(bulk), state_(state) {}
-  // Returns a backend for one call. With `access`, it authorizes every native request. A caching
-  // client cannot tell a hit from a read that it has sent here, so those are all linearizable.
-  std::shared_ptr<Backend> For(std::shared_ptr<const CallAccess> access, bool is_caching) const;
+  // Returns a backend whose native requests belong to `call`. A caching client cannot tell a hit
+  // from a read that it has sent here, so those are all linearizable.
+  std::shared_ptr<Backend> For(std::shared_ptr<gateway::GatewayCall> call,
+                               std::shared_ptr<const CallAccess> access, bool is_caching) const;
   // Returns null if nothing is checked.
   const CallAccess* access() const { return access_.get(); }
   gateway::DataPath& path() const { return path_; }
@@ -131,14 +133,15 @@ class Backend {
   void CallBackups(absl::string_view method, meta::BackupRequest request,
                    Callback<meta::BackupResponse> done);
 
-  // The bytes of items that all running BatchGetItem calls have collected.
-  std::atomic<uint64_t>& batch_bytes() { return state_.batch_bytes(); }
+  // See GatewayCall::Hold.
+  [[nodiscard]] bool Hold(uint64_t bytes);
   // RequestAdmission bounds the memory of the tasks that wait there.
   void RunInBulk(Task task) { bulk_.IsCurrent() ? task() : bulk_.Post(std::move(task)); }
 
  private:
   // Returns false after it has taken `done` to refuse the request.
   bool Admit(data::v1::Request& request, Callback<data::v1::Response>& done);
+  void SendNative(data::v1::Request request, absl::AnyInvocable<void(data::v1::Response)> done);
   void Send(data::v1::Request request, Callback<data::v1::Response> done);
   void SendRead(data::v1::Request request, bool is_consistent, Callback<data::v1::Response> done);
   // Repeats a read that its leader has not answered soon.
@@ -151,7 +154,8 @@ class Backend {
   Clock& clock_;
   Executor& bulk_;
   BackendState& state_;
-  std::shared_ptr<const CallAccess> access_;  // null: nothing is checked
+  std::shared_ptr<gateway::GatewayCall> call_;  // null in the agent, and for no particular call
+  std::shared_ptr<const CallAccess> access_;    // null: nothing is checked
   bool is_caching_ = false;
 };
 

@@ -7,7 +7,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "access/identity/errors.h"
-#include "access/request_authorization.h"
 #include "common/base/status.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/request/arn.h"
@@ -153,12 +152,11 @@ void RecordOutcome(access::Authorizer* authorizer, access::AuditEvent event,
 }
 
 CallAccess::CallAccess(access::Authorizer& authorizer, access::CallerPtr caller,
-                       const Operation& operation, const Field& request)
+                       const Operation& operation)
     : authorizer_(authorizer),
       caller_(std::move(caller)),
       operation_(operation.name),
-      permission_(operation.permission),
-      consumed_capacity_(request["ReturnConsumedCapacity"].text) {}
+      permission_(operation.permission) {}
 
 absl::StatusOr<std::optional<access::AuditEvent>> CallAccess::AuthorizeOperation(
     const Field& request) const {
@@ -188,14 +186,6 @@ absl::StatusOr<std::optional<access::AuditEvent>> CallAccess::AuthorizeOperation
 
 absl::Status CallAccess::AuthorizeCopy(const access::Copy& copy) const {
   return AccessError(access::AuthorizeCopy(authorizer_, caller_, copy));
-}
-
-absl::Status CallAccess::AuthorizeRequest(data::v1::Request& request) const {
-  // The operation may have waited for a table that the caller's snapshot lacks.
-  const absl::StatusOr<access::CallerPtr> caller = authorizer_.Refresh(caller_);
-  if (!caller.ok()) return AccessError(caller.status());
-  return AccessError(
-      access::AuthorizeRequest(authorizer_, *caller, request, {operation_, consumed_capacity_}));
 }
 
 }  // namespace ringleader::dynamodb

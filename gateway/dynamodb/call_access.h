@@ -1,6 +1,6 @@
 // CallAccess authorizes one call of the DynamoDB API in a secured cluster. An operation on tables
-// is authorized once, before it starts. An operation on items is authorized by Backend, on each
-// native request that it becomes. Immutable and thread-safe.
+// is authorized once, before it starts. An operation on items is authorized by its GatewayCall, on
+// each native request that it becomes. Immutable and thread-safe.
 #ifndef RINGLEADER_GATEWAY_DYNAMODB_CALL_ACCESS_H_
 #define RINGLEADER_GATEWAY_DYNAMODB_CALL_ACCESS_H_
 
@@ -26,13 +26,10 @@ void RecordOutcome(access::Authorizer* authorizer, access::AuditEvent event,
 
 class CallAccess {
  public:
-  CallAccess(access::Authorizer& authorizer, access::CallerPtr caller, const Operation& operation,
-             const Field& request);
+  CallAccess(access::Authorizer& authorizer, access::CallerPtr caller, const Operation& operation);
 
   // Returns the management event that is to be recorded with the outcome, if the operation has one.
   absl::StatusOr<std::optional<access::AuditEvent>> AuthorizeOperation(const Field& request) const;
-  // See access::AuthorizeRequest.
-  absl::Status AuthorizeRequest(data::v1::Request& request) const;
   // For an operation that learns only while it runs what it copies.
   absl::Status AuthorizeCopy(const access::Copy& copy) const;
 
@@ -44,7 +41,6 @@ class CallAccess {
   const access::CallerPtr caller_;
   const absl::string_view operation_;
   const Permission permission_;
-  const std::string consumed_capacity_;
 };
 
 }  // namespace ringleader::dynamodb

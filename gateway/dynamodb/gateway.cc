@@ -18,6 +18,7 @@
 #include "dynamodb/errors.h"
 #include "dynamodb/request/arn.h"
 #include "dynamodb/request/parser.h"
+#include "gateway/calls/gateway_call.h"
 #include "gateway/data/data_door.h"
 #include "gateway/dynamodb/browser_origins.h"
 #include "gateway/dynamodb/call_access.h"
@@ -28,7 +29,7 @@
 #include "gateway/dynamodb/operations/isolation.h"
 #include "gateway/dynamodb/operations/operation_table.h"
 #include "gateway/dynamodb/operations/operations.h"
-#include "gateway/dynamodb/request_admission.h"
+#include "gateway/dynamodb/request_guesses.h"
 #include "gateway/workers/buffer_limits.h"
 #include "jobs/formats/compression.h"
 #include "model/item_codec.h"
@@ -41,10 +42,8 @@ constexpr absl::string_view kTargetPrefix = "DynamoDB_20120810.";
 constexpr absl::string_view kStreamsTargetPrefix = "DynamoDBStreams_20120810.";
 constexpr absl::string_view kJsonContentType = "application/x-amz-json-1.0";
 constexpr size_t kGzipBytesMin = 4096;
-// The HTTP server counts a body as it arrived. Decompressed bodies have this budget of their own.
-constexpr uint64_t kInflatedBytesMax = 2 * model::kJsonBytesMax;
-// A running request is held several times: as JSON, parsed, and in the messages for its node.
-constexpr uint64_t kRunningBytesMax = 96 << 20;
+// A decompressed body is held as JSON, parsed, and in the messages for its node.
+constexpr uint64_t kInflatedCopies = 3;
 
 size_t ConnectionsThatFit(bool has_tls) {
   const uint64_t bytes_each = has_tls ? 128 << 10 : 32 << 10;
@@ -56,8 +55,6 @@ HttpServerOptions ServerOptions(const GatewayOptions& given) {
   options.threads = given.threads;
   options.body_bytes_max = model::kJsonBytesMax;
   options.memory_bytes_max = gateway::BufferLimit(6 * model::kJsonBytesMax, model::kJsonBytesMax);
-  options.unsent_bytes_max =
-      gateway::BufferLimit(options.unsent_bytes_max, 2 * model::kJsonBytesMax);
   options.uncounted_body_bytes = 8 << 10;
   options.connections_max = given.connections_max != 0
                                 ? given.connections_max
@@ -91,13 +88,6 @@ absl::StatusOr<std::string> DecodedBody(HttpRequest& request) {
   // Version 1 of the Java SDK names its protocol here.
   if (coding.empty() || coding == "identity" || coding == "amz-1.0") return std::move(request.body);
   return model::SerializationError(absl::StrCat("Unsupported Content-Encoding: ", coding));
-}
-
-// Returns an empty subject unless the name or ARN is that of a table.
-data::v1::Subject SubjectOfName(serving::Activity& activity, const std::string& table) {
-  data::v1::Request named;
-  named.set_table_name(TableNameOf(table));
-  return activity.subjects().Of(named);
 }
 
 // Returns the tables of a batch or a transaction. Those of statements are added when they run.
@@ -135,6 +125,7 @@ serving::TableResult TableResultOfError(ErrorType error) {
 struct Gateway::Route {
   absl::string_view name() const { return operation == nullptr ? "unknown" : operation->name; }
   bool Has(uint8_t trait) const { return operation != nullptr && (operation->traits & trait) != 0; }
+  bool IsForItems() const { return operation != nullptr && operation->permission.is_by_requests; }
 
   const Operation* operation = nullptr;
   std::array<StripedCounter, kErrorTypes> results;
@@ -149,16 +140,13 @@ struct Gateway::Reply {
   HttpResponse response;
   HttpRespond respond;
   std::string request_id;
-  uint64_t inflated_bytes = 0;  // its part of inflated_bytes_
-  Backend* backend = nullptr;   // of the connection's worker; null before Attach
+  // These two are null before Attach.
+  Backend* backend = nullptr;  // of the connection's worker
+  std::shared_ptr<gateway::GatewayCall> call = nullptr;
   access::CallerPtr caller = nullptr;
   std::unique_ptr<access::AuditEvent> event = nullptr;  // to be recorded with the outcome
-  std::string table = {};  // a name or an ARN; a guess unless the request has a TableName
   std::shared_ptr<TableErrors> table_errors = nullptr;  // null with a TableName
-  bool has_select = false;
-  std::string region = {};  // for the ARNs in an error
-  Duration waited{0};       // in its socket and for its admission
-  std::optional<RequestAdmission::Ticket> ticket = {};
+  std::string region = {};                              // for the ARNs in an error
 };
 
 Gateway::Gateway(GatewayOptions options, Threads& threads, Clock& clock, Random random)
@@ -167,10 +155,7 @@ Gateway::Gateway(GatewayOptions options, Threads& threads, Clock& clock, Random 
       clock_(clock),
       request_id_prefix_(
           absl::AsciiStrToUpper(absl::StrCat(absl::Hex(random.Next(), absl::kZeroPad16)))),
-      backend_state_(std::make_unique<BackendState>(random.Fork(), options_.local)),
-      admission_(std::make_unique<RequestAdmission>(
-          clock, gateway::BufferLimit(kRunningBytesMax, kRunningBytesMax / 8),
-          std::bind_front(&Gateway::NoteOverload, this))) {
+      backend_state_(std::make_unique<BackendState>(random.Fork(), options_.local)) {
   for (const Operation& operation : Operations()) {
     routes_.emplace_back(std::make_unique<Route>())->operation = &operation;
   }
@@ -183,6 +168,7 @@ absl::Status Gateway::Listen(absl::string_view address) {
   HttpServerOptions server = ServerOptions(options_);
   server.policy = options_.listener;
   server.refusal = std::bind_front(&Gateway::Refusal, this);
+  server.budget = [this] { return is_attached_ ? calls_->budget() : nullptr; };
   ASSIGN_OR_RETURN(server_,
                    HttpServer::Start(address, server, std::bind_front(&Gateway::Handle, this)));
   return absl::OkStatus();
@@ -196,7 +182,7 @@ void Gateway::Attach(GatewayParts parts) {
                                                   *backend_state_));
   }
   access_ = parts.access;
-  activity_ = &parts.door.activity();
+  calls_ = parts.door.calls();
   console_ = std::move(parts.console);
   trouble_ = std::move(parts.trouble);
   is_attached_ = true;
@@ -343,45 +329,28 @@ void Gateway::ConfirmLabel(const HttpRequest& request, HttpRespond respond) cons
 
 // Calls for tables and backups never wait, so an operator can still act on an overload.
 void Gateway::Admit(HttpRequest request, Reply reply) {
-  const Operation* const operation = reply.route.operation;
-  if (reply.backend == nullptr || operation == nullptr || !operation->permission.is_by_requests)
-    return Invoke(std::move(request), std::move(reply));
-  reply.table = std::string(GuessTableName(request.body));
-  reply.waited = request.socket_wait;
-  RequestAdmission::Arrival arrival{operation->name, reply.table, request.body.size(),
-                                    request.socket_wait, request.has_left};
-  if (operation->name == "Query") arrival.form = GuessQueryForm(request.body);
-  admission_->Enter(
-      std::move(arrival),
-      [this, request = std::move(request), reply = std::move(reply)](
-          std::optional<RequestAdmission::Ticket> ticket, bool has_waited) mutable {
-        if (has_waited) reply.waited = WaiterElapsed(reply.received, clock_.Now());
-        if (!ticket.has_value()) return Throttle(reply);
-        reply.ticket = ticket;
-        if (!has_waited) return Invoke(std::move(request), std::move(reply));
-        Executor& bulk = *bulk_[crc32c::Value(request.peer) % bulk_.size()];
-        bulk.Post([this, request = std::move(request), reply = std::move(reply)]() mutable {
-          Invoke(std::move(request), std::move(reply));
-        });
-      });
-}
-
-void Gateway::Throttle(Reply& reply) {
-  if (const uint64_t weight = activity_->Sample()) {
-    const uint64_t reads = reply.route.Has(kRepeatable) ? weight : 0;
-    activity_->Count(SubjectOfName(*activity_, reply.table), {reads, weight - reads, weight});
-  }
-  // This may run in the callback of another request, whose timing must not be taken for its own.
-  data::v1::Response none;
-  const client::TimingScope timing(none);
-  Finish(reply, ApiError(ErrorType::kThrottling,
-                         "The cluster is overloaded with such requests for this table. The request "
-                         "was not executed; send it again later"));
-}
-
-void Gateway::NoteOverload(const std::string& table) {
-  const std::string known = SubjectOfName(*activity_, table).table();
-  activity_->NoteOverload(known.empty() ? "(unknown)" : known);
+  if (reply.backend == nullptr) return Invoke(std::move(request), std::move(reply));
+  const Route& route = reply.route;
+  auto arrival =
+      GuessArrival(route.name(), route.IsForItems() ? request.body : absl::string_view());
+  arrival.socket_wait = request.socket_wait;
+  arrival.has_left = request.has_left;
+  const auto call = reply.call =
+      std::make_shared<gateway::GatewayCall>(calls_, std::move(arrival), route.Has(kRepeatable));
+  if (!route.IsForItems()) return Invoke(std::move(request), std::move(reply));
+  call->Admit([this, request = std::move(request), reply = std::move(reply)](
+                  bool is_admitted, bool has_waited) mutable {
+    if (!is_admitted) {
+      return Finish(reply, ApiError(ErrorType::kThrottling,
+                                    "The cluster is overloaded with such requests for this table. "
+                                    "The request was not executed; send it again later"));
+    }
+    if (!has_waited) return Invoke(std::move(request), std::move(reply));
+    Executor& bulk = *bulk_[crc32c::Value(request.peer) % bulk_.size()];
+    bulk.Post([this, request = std::move(request), reply = std::move(reply)]() mutable {
+      Invoke(std::move(request), std::move(reply));
+    });
+  });
 }
 
 // The listener serves a request without TLS only in an open cluster and during the upgrade from
@@ -400,13 +369,18 @@ absl::Status Gateway::Authenticate(const HttpRequest& request, Reply& reply) {
 
 absl::StatusOr<std::shared_ptr<Backend>> Gateway::Authorize(const Field& request, bool is_caching,
                                                             Reply& reply) {
-  if (reply.caller == nullptr) return is_caching ? reply.backend->For(nullptr, true) : nullptr;
-  auto call_access = std::make_shared<const CallAccess>(
-      access_->authenticator().authorizer(), reply.caller, *reply.route.operation, request);
+  if (reply.caller == nullptr) return reply.backend->For(reply.call, nullptr, is_caching);
+  access::Authorizer& authorizer = access_->authenticator().authorizer();
+  reply.call->Identify({.caller = reply.caller,
+                        .authorizer = &authorizer,
+                        .api_operation = std::string(reply.route.name()),
+                        .consumed_capacity = request["ReturnConsumedCapacity"].text});
+  auto call_access =
+      std::make_shared<const CallAccess>(authorizer, reply.caller, *reply.route.operation);
   ASSIGN_OR_RETURN(std::optional<access::AuditEvent> event,
                    call_access->AuthorizeOperation(request));
   if (event.has_value()) reply.event = std::make_unique<access::AuditEvent>(*std::move(event));
-  return reply.backend->For(std::move(call_access), is_caching);
+  return reply.backend->For(reply.call, std::move(call_access), is_caching);
 }
 
 void Gateway::Invoke(HttpRequest request, Reply reply) {
@@ -421,18 +395,13 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
   }
   const size_t sent_bytes = request.body.size();
   absl::StatusOr<std::string> body = DecodedBody(request);
-  if (absl::IsOutOfRange(body.status())) {
-    if (reply.ticket.has_value()) admission_->Leave(*reply.ticket, /*has_succeeded=*/false, 0);
+  if (absl::IsOutOfRange(body.status()))
     return reply.respond(Refusal(413, "the decompressed body is longer than 16 MiB"));
-  }
   if (!body.ok()) return Finish(reply, body.status());
-  if (body->size() > sent_bytes) {
-    reply.inflated_bytes = body->size();
-    if ((inflated_bytes_ += reply.inflated_bytes) >
-        gateway::BufferLimit(kInflatedBytesMax, model::kJsonBytesMax)) {
-      return Finish(
-          reply, ApiError(ErrorType::kThrottling, "Too many compressed requests are in progress"));
-    }
+  if (body->size() > sent_bytes && reply.call != nullptr &&
+      !reply.call->Hold(kInflatedCopies * body->size())) {
+    return Finish(reply,
+                  ApiError(ErrorType::kThrottling, "Too many compressed requests are in progress"));
   }
   Start(request, *std::move(body), std::move(reply));
 }
@@ -462,16 +431,15 @@ void Gateway::Start(const HttpRequest& request, std::string body, Reply reply) {
         kClusterLabelHeader, ClusterLabel(backend->path().formation(), request.is_tls, prefix));
   }
   if (const Field& named = (*parsed)["TableName"]) {
-    reply.table = named.text;
+    reply.call->set_table(TableNameOf(named.text));
   } else {
     reply.table_errors = TablesOfBatch(*parsed);
-    reply.has_select = HasSelect(*parsed);
+    reply.call->set_is_read(route.Has(kRepeatable) || HasSelect(*parsed));
   }
   std::shared_ptr<TableErrors> table_errors = reply.table_errors;
   reply.region = std::string(RegionOf(request));
   const auto call = std::make_shared<Call>(
-      Call{*guarded == nullptr ? *backend : **guarded, *std::move(parsed), reply.region,
-           model::Readable(request.Header("host")),
+      Call{**guarded, *std::move(parsed), reply.region, model::Readable(request.Header("host")),
            [this, prefix, reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
              if (!prefix.empty()) result = WithoutPrefix(prefix, result);
              Finish(reply, std::move(result));
@@ -487,7 +455,11 @@ void Gateway::Start(const HttpRequest& request, std::string body, Reply reply) {
 }
 
 void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
-  if (reply.inflated_bytes != 0) inflated_bytes_ -= reply.inflated_bytes;
+  // A large response waits for a bulk executor. That of a read can be dropped if it has no room.
+  if (body.ok() && body->size() >= kBulkBytesMin && reply.call != nullptr &&
+      !reply.call->HoldAtLeast(body->size()) && reply.route.Has(kRepeatable)) {
+    body = ApiError(ErrorType::kThrottling, "Too many large responses are in progress");
+  }
   const ErrorType error = TypeOf(body.status());
   if (reply.event != nullptr && !body.ok()) {
     reply.event->error_code = std::string(ErrorName(error));
@@ -506,26 +478,17 @@ void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
 
 void Gateway::Send(Reply& reply, ErrorType error) {
   HttpResponse& response = reply.response;
-  if (reply.ticket.has_value()) {
-    const data::v1::Timing* const timing = client::TimingScope::current();
-    Duration other_waits(0);
-    if (timing != nullptr) {
-      const Duration latency = WaiterElapsed(reply.ticket->started, clock_.Now());
-      other_waits = latency - client::QueueingIn(latency, *timing);
-    }
-    admission_->Leave(*reply.ticket, error == ErrorType::kNone, response.body.size(), other_waits);
-  }
+  if (reply.call != nullptr) reply.call->End(error == ErrorType::kNone, response.body.size());
   // DynamoDB compresses no error, and the synchronous Java clients cannot read a compressed one.
   if (reply.accepts_gzip && error == ErrorType::kNone && response.body.size() >= kGzipBytesMin) {
     response.body = records::Gzip(response.body);
     response.headers.emplace_back("Content-Encoding", "gzip");
   }
   const Duration elapsed = HolderElapsed(reply.received, clock_.Now());
-  if (elapsed >= client::kSlowRequestMin) NoteSlow(reply, error, elapsed);
+  if (reply.call != nullptr && reply.route.IsForItems()) Count(reply, error, elapsed);
   Stamp(response, std::move(reply.request_id));
   reply.route.results[static_cast<size_t>(error)].Add();
   reply.route.latency.Observe(elapsed);
-  CountForTables(reply, error, elapsed);
   if (reply.event == nullptr) return reply.respond(std::move(response));
   Task respond = [send = std::move(reply.respond), response = std::move(response)]() mutable {
     send(std::move(response));
@@ -536,38 +499,15 @@ void Gateway::Send(Reply& reply, ErrorType error) {
   respond();
 }
 
-void Gateway::CountForTables(const Reply& reply, ErrorType error, Duration elapsed) {
-  const Operation* const operation = reply.route.operation;
-  if (reply.backend == nullptr || operation == nullptr || !operation->permission.is_by_requests)
-    return;
-  const serving::TableAccess access = reply.route.Has(kRepeatable) || reply.has_select
-                                          ? serving::TableAccess::kRead
-                                          : serving::TableAccess::kWrite;
-  const auto count = [&](absl::string_view table, ErrorType worst) {
-    if (const auto counts = activity_->tables().Find(table))
-      counts->Record(access, TableResultOfError(worst), elapsed);
-  };
-  if (reply.table_errors == nullptr || reply.table_errors->empty())
-    return count(TableNameOf(reply.table), error);
-  for (const auto& [table, of_parts] : *reply.table_errors) count(table, std::max(error, of_parts));
-}
-
 // Changes of tables and backups are slow by nature, and would displace the requests for items.
-void Gateway::NoteSlow(const Reply& reply, ErrorType error, Duration elapsed) {
-  const Operation* const operation = reply.route.operation;
-  if (reply.backend == nullptr || operation == nullptr || !operation->permission.is_by_requests ||
-      !activity_->IsSlow(elapsed))
-    return;
-  meta::SlowRequest slow;
-  slow.set_protocol("dynamodb");
-  slow.set_operation(std::string(operation->name));
-  slow.set_request_id(reply.request_id);
-  if (reply.response.status != 200) slow.set_error(std::string(ErrorName(error)));
-  if (const auto* timing = client::TimingScope::current()) *slow.mutable_timing() = *timing;
-  data::v1::Timing& stages = *slow.mutable_timing();
-  if (!stages.has_subject()) *stages.mutable_subject() = SubjectOfName(*activity_, reply.table);
-  stages.set_queue_us(stages.queue_us() + client::TimingMicros(reply.waited));
-  activity_->AddSlow(elapsed, std::move(slow));
+void Gateway::Count(const Reply& reply, ErrorType error, Duration elapsed) {
+  const gateway::GatewayCall& call = *reply.call;
+  call.NoteSlow("dynamodb", reply.request_id,
+                error == ErrorType::kNone ? absl::string_view() : ErrorName(error), elapsed);
+  if (reply.table_errors == nullptr || reply.table_errors->empty())
+    return call.Count(call.table(), TableResultOfError(error), elapsed);
+  for (const auto& [table, of_parts] : *reply.table_errors)
+    call.Count(table, TableResultOfError(std::max(error, of_parts)), elapsed);
 }
 
 // The server reports with 503 that it has no memory for a body. DynamoDB's word for overload is

@@ -29,11 +29,8 @@
 #include "common/metrics/metrics.h"
 #include "gateway/dynamodb/local_options.h"
 
-namespace ringleader::serving {
-class Activity;
-}  // namespace ringleader::serving
-
 namespace ringleader::gateway {
+class CallPath;
 class DataDoor;
 }  // namespace ringleader::gateway
 
@@ -45,7 +42,6 @@ namespace ringleader::dynamodb {
 
 class Backend;
 class BackendState;
-class RequestAdmission;
 enum class ErrorType : uint8_t;
 struct Field;
 
@@ -112,20 +108,17 @@ class Gateway {
   std::string TablePrefix(const HttpRequest& request) const;
   // Invokes a request for items when it has its turn, or throttles it.
   void Admit(HttpRequest request, Reply reply);
-  void Throttle(Reply& reply);
-  void NoteOverload(const std::string& table);
   void Invoke(HttpRequest request, Reply reply);
   // Parses the decompressed body, and runs its operation.
   void Start(const HttpRequest& request, std::string body, Reply reply);
   // Sets the reply's caller if the request needs authorization.
   absl::Status Authenticate(const HttpRequest& request, Reply& reply);
-  // Returns the call's own backend if it needs one, and an error if its caller may not start it.
+  // Returns the call's own backend, or an error if its caller may not start it.
   absl::StatusOr<std::shared_ptr<Backend>> Authorize(const Field& request, bool is_caching,
                                                      Reply& reply);
   void Finish(Reply& reply, absl::StatusOr<std::string> body);
   void Send(Reply& reply, ErrorType error);
-  void CountForTables(const Reply& reply, ErrorType error, Duration elapsed);
-  void NoteSlow(const Reply& reply, ErrorType error, Duration elapsed);
+  static void Count(const Reply& reply, ErrorType error, Duration elapsed);
   HttpResponse Refusal(int status, absl::string_view reason);
   HttpHeaders CorsHeaders(const HttpRequest& request) const;
   Route& RouteOf(absl::string_view target);
@@ -138,7 +131,6 @@ class Gateway {
   Clock& clock_;
   const std::string request_id_prefix_;
   std::atomic<uint64_t> next_request_id_{0};
-  std::atomic<uint64_t> inflated_bytes_{0};     // of the gzip bodies of requests without a response
   std::vector<std::unique_ptr<Route>> routes_;  // the last one takes unknown operations
   const std::unique_ptr<BackendState> backend_state_;
   // The next six are set before `is_attached_`. Each worker has a bulk executor and a backend.
@@ -146,11 +138,10 @@ class Gateway {
   std::vector<std::unique_ptr<Backend>> backends_;
   iam::ActionService* access_ = nullptr;
   ConsoleHandler console_;
-  serving::Activity* activity_ = nullptr;
+  std::shared_ptr<gateway::CallPath> calls_;
   std::function<std::string()> trouble_;
   std::atomic<bool> is_attached_{false};
   std::atomic<bool> sheds_connections_{false};
-  const std::unique_ptr<RequestAdmission> admission_;
   std::unique_ptr<HttpServer> server_;
 };
 

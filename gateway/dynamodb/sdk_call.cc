@@ -54,49 +54,42 @@ SdkCall::SdkCall(const HttpRequest& request, absl::string_view body, absl::strin
   if (invocation.empty()) return;
   const uint32_t counted = std::min(AttemptOfRequest(request), client::kUncountedAttempt - 2);
   is_retry_ = counted > 1;
-  attempt_ = counted;
+  id_.attempt = counted;
   if (!MayCollide(request, invocation))
-    attempt_ = counted == 0 ? client::kUncountedAttempt : client::kCollidingFirstAttempt + counted;
+    id_.attempt =
+        counted == 0 ? client::kUncountedAttempt : client::kCollidingFirstAttempt + counted;
   const std::string head = absl::StrCat(principal, "\n", table_prefix, "\n",
                                         request.Header("x-amz-target"), "\n", invocation);
-  id_high_ = model::Xxh64(body, model::Xxh64(head, 1));
-  id_low_ = model::Xxh64(body, model::Xxh64(head, 2));
-}
-
-void SdkCall::Name(data::v1::Request& write) const {
-  if (attempt_ == 0) return;
-  data::v1::Call& call = *write.mutable_call();
-  call.set_id_high(id_high_);
-  call.set_id_low(id_low_);
-  call.set_attempt(attempt_);
+  id_.high = model::Xxh64(body, model::Xxh64(head, 1));
+  id_.low = model::Xxh64(body, model::Xxh64(head, 2));
 }
 
 // Only a token recognizes a commit. It would drop the second of two calls whose ids have collided.
 void SdkCall::NameTransaction(data::v1::Request& write) const {
   Name(write);
   // A throttled first attempt is reported as canceled, so no copy of it may apply.
-  if (attempt_ == kSoundFirstAttempt && !is_retry_)
+  if (id_.attempt == kSoundFirstAttempt && !is_retry_)
     write.mutable_call()->set_refusal_is_final(true);
-  if (attempt_ > client::kCollidingFirstAttempt && write.transact_write().request_token().empty() &&
-      !MUTANT("transaction-needs-its-token")) {
+  if (id_.attempt > client::kCollidingFirstAttempt &&
+      write.transact_write().request_token().empty() && !MUTANT("transaction-needs-its-token")) {
     write.mutable_transact_write()->set_request_token(
-        absl::StrCat("sdk", absl::Hex(id_high_), ":", absl::Hex(id_low_)));
+        absl::StrCat("sdk", absl::Hex(id_.high), ":", absl::Hex(id_.low)));
   }
 }
 
 // A node's full queue refuses without a receipt, so the gateway holds the write of a retry instead.
 void SdkCall::NameInBatch(data::v1::Request& write, size_t position) const {
-  if (attempt_ == 0) return;
-  Name(write);
-  if (!MUTANT("batch-shares-its-id")) write.mutable_call()->set_id_low(id_low_ + position);
-  if (is_retry_ || attempt_ == kSoundFirstAttempt) write.mutable_call()->set_refusal_is_final(true);
+  if (id_.attempt == 0) return;
+  id_.Name(write, MUTANT("batch-shares-its-id") ? 0 : position);
+  if (is_retry_ || id_.attempt == kSoundFirstAttempt)
+    write.mutable_call()->set_refusal_is_final(true);
   if (is_retry_) write.set_is_patient(true);
 }
 
 bool SdkCall::LeavesOpen(const absl::Status& error) const {
   switch (TypeOf(error)) {
     case ErrorType::kInternalServerError:
-      return attempt_ != 0;
+      return id_.attempt != 0;
     case ErrorType::kThrottling:
     case ErrorType::kProvisionedThroughputExceeded:
     case ErrorType::kServiceUnavailable:

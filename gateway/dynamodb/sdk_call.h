@@ -10,6 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "client/protocol/call_attempts.h"
 #include "common/http/http_message.h"
+#include "gateway/calls/call_id.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/data/v1/data.pb.h"
 
@@ -24,7 +25,7 @@ class SdkCall {
           absl::string_view table_prefix);
 
   // Names the call in its only write.
-  void Name(data::v1::Request& write) const;
+  void Name(data::v1::Request& write) const { id_.Name(write); }
   // Names the call in its transaction, and gives that a request token if it has none.
   void NameTransaction(data::v1::Request& write) const;
   // Names the call in the write at `position` of its batch.
@@ -32,9 +33,9 @@ class SdkCall {
   // Names the call in a CreateTableRequest or a TableRequest.
   template <typename Request>
   void NameTable(Request& request) const {
-    if (attempt_ == 0) return;
-    request.mutable_call()->set_id(id_low_ | 1);
-    request.mutable_call()->set_is_retry(attempt_ > client::kCollidingFirstAttempt);
+    if (id_.attempt == 0) return;
+    request.mutable_call()->set_id(id_.low | 1);
+    request.mutable_call()->set_is_retry(id_.attempt > client::kCollidingFirstAttempt);
   }
 
   // Returns true if a write may have been applied, or may be later, despite its error. The whole
@@ -42,9 +43,7 @@ class SdkCall {
   bool LeavesOpen(const absl::Status& error) const;
 
  private:
-  uint64_t id_high_ = 0;
-  uint64_t id_low_ = 0;
-  uint32_t attempt_ = 0;   // as in Call.attempt; 0: there is no call
+  gateway::CallId id_;
   bool is_retry_ = false;  // by the SDK's own count
 };
 

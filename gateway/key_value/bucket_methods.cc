@@ -5,7 +5,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/client_request.h"
+#include "client/key_value/bucket_calls.h"
 #include "client/key_value/bucket_items.h"
+#include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/key_keeper.h"
 #include "gateway/key_value/methods.h"
 
@@ -18,7 +21,7 @@ using std::chrono::milliseconds;
 template <typename Request, typename Method>
 void InBucketOf(const CallPointer& call, Request request, Method method) {
   const std::string name = request.bucket();
-  call->OpenBucket(name, [given = std::move(request), method](const BucketHandle& bucket) mutable {
+  call->OpenBucket(name, [given = std::move(request), method](const OpenedTable& bucket) mutable {
     method(bucket, given);
   });
 }
@@ -36,17 +39,65 @@ void SetValue(std::optional<BucketEntry> entry, kv::v1::Value& value) {
   value.set_version(entry->version.number());
 }
 
-void ReplyWithValues(const CallPointer& call, std::vector<BucketHandle::Found> all) {
-  call->shard().EndBatch(all.size());
-  kv::v1::BatchGetResponse response;
-  for (BucketHandle::Found& found : all) {
-    if (!found.ok()) return call->Finish(found.status());
-    SetValue(*std::move(found), *response.add_values());
-  }
-  call->Reply(response);
+void ReadValue(const OpenedTable& bucket, const std::string& key,
+               absl::AnyInvocable<void(BucketHandle::Found)> done) {
+  bucket.Execute(
+      client::GetRequest(bucket.name(), key_value::BucketItem(bucket, key), {}),
+      [bucket, key, reply = std::move(done)](const data::v1::Response& response) mutable {
+        reply(key_value::EntryOfRead(bucket, key, client::ReadResultOf(response)));
+      });
 }
 
-absl::StatusOr<BucketTransaction> TransactionOf(ServedCall& call, const BucketHandle& bucket,
+// BatchRead collects the values of a BatchGet. Each may be large, so it counts them as they arrive,
+// and asks for no more once the call has failed.
+class BatchRead : public std::enable_shared_from_this<BatchRead> {
+ public:
+  BatchRead(CallPointer call, OpenedTable bucket, kv::v1::BatchGetRequest request)
+      : call_(std::move(call)), bucket_(std::move(bucket)), request_(std::move(request)) {
+    for (int i = 0; i < request_.keys_size(); ++i) response_.add_values();
+  }
+
+  // A read from the cache completes at once, so this function can be entered again.
+  void SendMore() {
+    if (std::exchange(is_sending_, true)) return;
+    while (next_ < request_.keys_size() && open_ < kOpenReadsMax && !call_->has_ended()) {
+      ++open_;
+      const int place = next_++;
+      ReadValue(bucket_, request_.keys(place),
+                std::bind_front(&BatchRead::Take, shared_from_this(), place));
+    }
+    is_sending_ = false;
+    if (open_ == 0) call_->Reply(response_);
+    if (call_->has_ended()) response_ = kv::v1::BatchGetResponse();
+  }
+
+ private:
+  static constexpr int kOpenReadsMax = 50;
+
+  void Take(int place, BucketHandle::Found found) {
+    --open_;
+    if (call_->has_ended()) return;
+    if (!found.ok()) {
+      call_->Finish(found.status());
+    } else if (found->has_value() && !call_->gateway_call().Hold((*found)->value.size())) {
+      call_->Finish(absl::ResourceExhaustedError(
+          "The server has no memory for these values now. Try again, or read fewer keys."));
+    } else {
+      SetValue(*std::move(found), *response_.mutable_values(place));
+    }
+    SendMore();
+  }
+
+  const CallPointer call_;
+  const OpenedTable bucket_;
+  const kv::v1::BatchGetRequest request_;
+  kv::v1::BatchGetResponse response_;
+  int next_ = 0;
+  int open_ = 0;
+  bool is_sending_ = false;
+};
+
+absl::StatusOr<BucketTransaction> TransactionOf(ServedCall& call, const OpenedTable& bucket,
                                                 const kv::v1::CommitRequest& request) {
   BucketTransaction transaction = bucket.NewTransaction();
   for (const kv::v1::Condition& condition : request.conditions()) {
@@ -77,7 +128,7 @@ absl::Status OutcomeOfBatch(const std::vector<absl::Status>& results) {
 }
 
 // Nothing is sent unless all writes are valid.
-void WriteBatch(const CallPointer& call, const BucketHandle& bucket,
+void WriteBatch(const CallPointer& call, const OpenedTable& bucket,
                 const kv::v1::BatchWriteRequest& request) {
   std::map<absl::string_view, const kv::v1::Write*> last;
   absl::Status valid;
@@ -90,9 +141,9 @@ void WriteBatch(const CallPointer& call, const BucketHandle& bucket,
   std::vector<Future<absl::Status>> writes;
   writes.reserve(last.size());
   for (const auto& [key, write] : last) {
-    writes.push_back(write->remove() ? bucket.DeleteAsync(key)
-                                     : bucket.PutAsync(key, write->value(),
-                                                       {.ttl = milliseconds(write->ttl_ms())}));
+    writes.push_back(write->remove() ? key_value::DeleteKey(bucket, key)
+                                     : key_value::PutKey(bucket, key, write->value(),
+                                                         {.ttl = milliseconds(write->ttl_ms())}));
   }
   WhenAll(std::move(writes)).Then(&OutcomeOfBatch).OnReady(call->Finisher());
 }
@@ -101,16 +152,16 @@ void WriteBatch(const CallPointer& call, const BucketHandle& bucket,
 
 void Serve(const CallPointer& call, kv::v1::OpenBucketRequest request) {
   call->OpenTable(request.bucket(), key_value::BucketShape(request.ordered()),
-                  !request.must_exist(), [call](const TableHandle&, bool is_ordered) {
+                  !request.must_exist(), [call](const OpenedTable& bucket) {
                     kv::v1::OpenBucketResponse response;
-                    response.set_ordered(is_ordered);
+                    response.set_ordered(bucket.is_ordered());
                     call->Reply(response);
                   });
 }
 
 void Serve(const CallPointer& call, kv::v1::GetRequest request) {
-  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& get) {
-    bucket.GetAsync(get.key()).OnReady([call](BucketHandle::Found found) {
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& get) {
+    ReadValue(bucket, get.key(), [call](BucketHandle::Found found) {
       if (!found.ok()) return call->Finish(found.status());
       kv::v1::Value value;
       SetValue(*std::move(found), value);
@@ -122,39 +173,37 @@ void Serve(const CallPointer& call, kv::v1::GetRequest request) {
 void Serve(const CallPointer& call, kv::v1::BatchGetRequest request) {
   if (const absl::Status valid = CheckBatchSize(request.keys_size()); !valid.ok())
     return call->Finish(valid);
-  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& get) {
-    std::vector<std::string> keys(get.keys().begin(), get.keys().end());
-    call->shard().BeginBatch(get.keys_size(), [call, bucket, wanted = std::move(keys)] {
-      bucket.BatchGetAsync(wanted).OnReady(std::bind_front(&ReplyWithValues, call));
-    });
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& get) {
+    std::make_shared<BatchRead>(call, bucket, get)->SendMore();
   });
 }
 
 void Serve(const CallPointer& call, kv::v1::PutRequest request) {
-  call->NameCall(request);
-  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& put) {
+  call->NameBy(request);
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& put) {
     BucketPutOptions options{.ttl = milliseconds(put.ttl_ms()), .if_absent = put.if_absent()};
     if (put.has_if_version()) options.if_version = ReadVersion::FromNumber(put.if_version());
-    bucket.PutAsync(put.key(), put.value(), options).OnReady(call->Finisher());
+    key_value::PutKey(bucket, put.key(), put.value(), options).OnReady(call->Finisher());
   });
 }
 
 void Serve(const CallPointer& call, kv::v1::DeleteRequest request) {
-  call->NameCall(request);
-  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& remove) {
+  call->NameBy(request);
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& remove) {
     if (remove.has_if_owner())
       return key_value::DeleteKeptKey(bucket, remove.key(), remove.if_owner(), {},
                                       call->Finisher());
     std::optional<ReadVersion> version;
     if (remove.has_if_version()) version = ReadVersion::FromNumber(remove.if_version());
-    bucket.DeleteAsync(remove.key(), version).OnReady(call->Finisher());
+    key_value::DeleteKey(bucket, remove.key(), version).OnReady(call->Finisher());
   });
 }
 
 void Serve(const CallPointer& call, kv::v1::IncrementRequest request) {
-  call->NameCall(request);
-  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& add) {
-    bucket.IncrementAsync(add.key(), add.has_by() ? add.by() : 1, milliseconds(add.ttl_ms()))
+  call->NameBy(request);
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& add) {
+    key_value::IncrementKey(bucket, add.key(), add.has_by() ? add.by() : 1,
+                            milliseconds(add.ttl_ms()))
         .OnReady([call](const absl::StatusOr<int64_t>& sum) {
           if (!sum.ok()) return call->Finish(sum.status());
           kv::v1::IncrementResponse response;
@@ -165,9 +214,10 @@ void Serve(const CallPointer& call, kv::v1::IncrementRequest request) {
 }
 
 void Serve(const CallPointer& call, kv::v1::TouchRequest request) {
-  call->NameCall(request);
-  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& touch) {
-    bucket.TouchAsync(touch.key(), milliseconds(touch.ttl_ms())).OnReady(call->Finisher());
+  call->NameBy(request);
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& touch) {
+    key_value::TouchKey(bucket, touch.key(), milliseconds(touch.ttl_ms()))
+        .OnReady(call->Finisher());
   });
 }
 
@@ -175,8 +225,8 @@ void Serve(const CallPointer& call, kv::v1::CommitRequest request) {
   const int keys =
       std::max({request.conditions_size(), request.writes_size(), request.locks_size()});
   if (const absl::Status valid = CheckBatchSize(keys); !valid.ok()) return call->Finish(valid);
-  call->NameCall(request);
-  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& commit) {
+  call->NameBy(request);
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& commit) {
     const absl::StatusOr<BucketTransaction> transaction = TransactionOf(*call, bucket, commit);
     if (!transaction.ok()) return call->Finish(transaction.status());
     transaction->CommitAsync().OnReady(
@@ -192,26 +242,27 @@ void Serve(const CallPointer& call, kv::v1::CommitRequest request) {
 void Serve(const CallPointer& call, kv::v1::BatchWriteRequest request) {
   if (const absl::Status valid = CheckBatchSize(request.writes_size()); !valid.ok())
     return call->Finish(valid);
-  call->NameCall(request, /*is_batch=*/true);
+  call->NameBy(request, /*is_batch=*/true);
   InBucketOf(call, std::move(request), std::bind_front(&WriteBatch, call));
 }
 
 void Serve(const CallPointer& call, kv::v1::DeletePrefixRequest request) {
-  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& remove) {
-    bucket.DeletePrefixAsync(remove.prefix()).OnReady([call](const absl::StatusOr<uint64_t>& keys) {
-      if (!keys.ok()) return call->Finish(keys.status());
-      kv::v1::DeletePrefixResponse response;
-      response.set_deleted(*keys);
-      call->Reply(response);
-    });
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& remove) {
+    key_value::DeletePrefix(bucket, remove.prefix())
+        .OnReady([call](const absl::StatusOr<uint64_t>& keys) {
+          if (!keys.ok()) return call->Finish(keys.status());
+          kv::v1::DeletePrefixResponse response;
+          response.set_deleted(*keys);
+          call->Reply(response);
+        });
   });
 }
 
 void Serve(const CallPointer& call, kv::v1::KeepRequest request) {
   if (request.owner() == 0)
     return call->Finish(absl::InvalidArgumentError("`owner` must be a random number other than 0"));
-  call->NameCall(request);
-  InBucketOf(call, std::move(request), [call](const BucketHandle& bucket, const auto& keep) {
+  call->NameBy(request);
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& keep) {
     const milliseconds term =
         keep.term_ms() == 0 ? KeepOptions().term : milliseconds(keep.term_ms());
     key_value::PutKeptKey(bucket, {keep.key(), keep.value(), keep.owner(), term}, keep.is_renewal(),

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/crc32c.h"
 #include "gateway/key_value/methods.h"
-#include "gateway/workers/buffer_limits.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
 #include "serving/parse_request.h"
@@ -24,7 +23,8 @@ constexpr int kKeyValueFieldsMax = 1000;
 constexpr size_t kCallsPerWorkerTurn = 32;
 
 struct ParsedCall {
-  absl::AnyInvocable<void(const CallPointer&)> serve;
+  ServedCall::Serve serve;
+  std::string table;
   std::optional<uint32_t> subject;  // the hash of what a stream follows
 };
 
@@ -38,44 +38,53 @@ std::optional<uint32_t> SubjectOf(const Request& request) {
 }
 
 template <typename Request>
+absl::string_view TableNamedBy(const Request& request) {
+  if constexpr (requires { request.bucket(); }) {
+    return request.bucket();
+  } else if constexpr (requires { request.holding(); }) {
+    return TableOfLock(request.holding().lock());
+  } else {
+    return TableOfLock(request.lock());
+  }
+}
+
+template <typename Request>
 std::optional<ParsedCall> ParseCall(const std::string& bytes) {
   Request request;
   if (!serving::ParseRequest(bytes, &request)) return std::nullopt;
   const std::optional<uint32_t> subject = SubjectOf(request);
+  std::string table(TableNamedBy(request));
   return ParsedCall{[given = std::move(request)](const CallPointer& call) mutable {
                       Serve(call, std::move(given));
                     },
-                    subject};
+                    std::move(table), subject};
 }
-
-// The metrics have one operation for each kind.
-enum MethodKind : uint8_t { kReadMethod, kWriteMethod, kStreamMethod };
 
 struct KeyValueMethod {
   absl::string_view name;
-  MethodKind kind;
+  ServedCall::Kind kind;
   std::optional<ParsedCall> (*parse)(const std::string&);
 };
 
 constexpr auto kKeyValueMethods = std::to_array<KeyValueMethod>({
-    {"OpenBucket", kReadMethod, &ParseCall<kv::v1::OpenBucketRequest>},
-    {"Get", kReadMethod, &ParseCall<kv::v1::GetRequest>},
-    {"BatchGet", kReadMethod, &ParseCall<kv::v1::BatchGetRequest>},
-    {"List", kReadMethod, &ParseCall<kv::v1::ListRequest>},
-    {"Put", kWriteMethod, &ParseCall<kv::v1::PutRequest>},
-    {"Delete", kWriteMethod, &ParseCall<kv::v1::DeleteRequest>},
-    {"Increment", kWriteMethod, &ParseCall<kv::v1::IncrementRequest>},
-    {"Touch", kWriteMethod, &ParseCall<kv::v1::TouchRequest>},
-    {"Commit", kWriteMethod, &ParseCall<kv::v1::CommitRequest>},
-    {"BatchWrite", kWriteMethod, &ParseCall<kv::v1::BatchWriteRequest>},
-    {"DeletePrefix", kWriteMethod, &ParseCall<kv::v1::DeletePrefixRequest>},
-    {"Keep", kWriteMethod, &ParseCall<kv::v1::KeepRequest>},
-    {"Watch", kStreamMethod, &ParseCall<kv::v1::WatchRequest>},
-    {"WatchPrefix", kStreamMethod, &ParseCall<kv::v1::WatchPrefixRequest>},
-    {"Lock", kStreamMethod, &ParseCall<kv::v1::LockRequest>},
-    {"Renew", kWriteMethod, &ParseCall<kv::v1::RenewRequest>},
-    {"Unlock", kWriteMethod, &ParseCall<kv::v1::UnlockRequest>},
-    {"WatchLock", kStreamMethod, &ParseCall<kv::v1::WatchLockRequest>},
+    {"OpenBucket", ServedCall::kRead, &ParseCall<kv::v1::OpenBucketRequest>},
+    {"Get", ServedCall::kRead, &ParseCall<kv::v1::GetRequest>},
+    {"BatchGet", ServedCall::kRead, &ParseCall<kv::v1::BatchGetRequest>},
+    {"List", ServedCall::kRead, &ParseCall<kv::v1::ListRequest>},
+    {"Put", ServedCall::kWrite, &ParseCall<kv::v1::PutRequest>},
+    {"Delete", ServedCall::kWrite, &ParseCall<kv::v1::DeleteRequest>},
+    {"Increment", ServedCall::kWrite, &ParseCall<kv::v1::IncrementRequest>},
+    {"Touch", ServedCall::kWrite, &ParseCall<kv::v1::TouchRequest>},
+    {"Commit", ServedCall::kWrite, &ParseCall<kv::v1::CommitRequest>},
+    {"BatchWrite", ServedCall::kWrite, &ParseCall<kv::v1::BatchWriteRequest>},
+    {"DeletePrefix", ServedCall::kWrite, &ParseCall<kv::v1::DeletePrefixRequest>},
+    {"Keep", ServedCall::kWrite, &ParseCall<kv::v1::KeepRequest>},
+    {"Watch", ServedCall::kStream, &ParseCall<kv::v1::WatchRequest>},
+    {"WatchPrefix", ServedCall::kStream, &ParseCall<kv::v1::WatchPrefixRequest>},
+    {"Lock", ServedCall::kStream, &ParseCall<kv::v1::LockRequest>},
+    {"Renew", ServedCall::kWrite, &ParseCall<kv::v1::RenewRequest>},
+    {"Unlock", ServedCall::kWrite, &ParseCall<kv::v1::UnlockRequest>},
+    {"WatchLock", ServedCall::kStream, &ParseCall<kv::v1::WatchLockRequest>},
 });
 
 // Returns the labels of the native API's results, in the order of gRPC's codes.
@@ -119,7 +128,8 @@ class KeyValueService::Handler : public CallHandler {
   Handler(KeyValueService& service, const IncomingCall& incoming, size_t method)
       : service_(service),
         method_(method),
-        start_{service.totals_, incoming.call,
+        timeout_(incoming.timeout),
+        start_{incoming.call, incoming.peer,
                access::CallGuard::For(service.parts_.authorizer, incoming),
                kKeyValueMethods[method].kind} {}
 
@@ -127,17 +137,26 @@ class KeyValueService::Handler : public CallHandler {
     if (std::exchange(has_request_, true)) return Refuse("a call takes one request");
     if (const absl::Status fits = CheckRequestSize(message); !fits.ok())
       return Refuse(fits.message());
-    std::optional<ParsedCall> parsed = kKeyValueMethods[method_].parse(message);
+    const KeyValueMethod& method = kKeyValueMethods[method_];
+    std::optional<ParsedCall> parsed = method.parse(message);
     if (!parsed.has_value()) return Refuse("the request cannot be parsed; keys must be UTF-8");
-    start_.is_stream = parsed->subject.has_value();
-    start_.request_bytes = message.size();
+    // gRPC's callers have deadlines, and open no further connections while they wait.
+    RequestAdmission::Arrival arrival{
+        .operation = method.name,
+        .table = std::move(parsed->table),
+        .body_bytes = message.size(),
+        .is_patient = true,
+        .has_pages = method.name == "BatchGet" || method.name == "List"};
+    // A waiter must still leave its lock's queue after its stream has ended.
+    if (start_.kind != ServedCall::kStream) {
+      arrival.has_left = has_left_;
+      if (timeout_ != Duration(0)) arrival.timeout = timeout_;
+    }
     const size_t number =
-        start_.is_stream ? *parsed->subject : service_.calls_++ / kCallsPerWorkerTurn;
-    KeyValueShard& shard = *service_.shards_[number % service_.shards_.size()];
-    call_ = std::make_shared<ServedCall>(start_, shard);
-    if (const absl::Status admitted = call_->Admit(); !admitted.ok())
-      return call_->Finish(admitted);
-    shard.Post([call = call_, serve = std::move(parsed->serve)]() mutable { serve(call); });
+        parsed->subject.has_value() ? *parsed->subject : service_.calls_++ / kCallsPerWorkerTurn;
+    call_ = std::make_shared<ServedCall>(start_, std::move(arrival),
+                                         *service_.shards_[number % service_.shards_.size()]);
+    call_->Begin(message.size(), std::move(parsed->serve));
   }
   void OnPeerFinished() override {
     if (!has_request_) Refuse("the call has no request");
@@ -146,34 +165,35 @@ class KeyValueService::Handler : public CallHandler {
     if (call_ != nullptr) call_->NoteSendIdle();
   }
   void OnEnd(const absl::Status& /*status*/) override {
+    *has_left_ = true;
     if (call_ != nullptr) call_->NoteEnd();
   }
 
  private:
   void Refuse(absl::string_view cause) const {
-    start_.totals->metrics.Record(start_.method,
-                                  static_cast<size_t>(absl::StatusCode::kInvalidArgument), {});
+    service_.parts_.state->metrics.Record(
+        start_.kind, static_cast<size_t>(absl::StatusCode::kInvalidArgument), {});
     start_.call->Finish(absl::InvalidArgumentError(cause));
   }
 
   KeyValueService& service_;
   const size_t method_;  // in kKeyValueMethods
-  ServedCall::Start start_;
+  const Duration timeout_;
+  const ServedCall::Start start_;
+  const std::shared_ptr<std::atomic<bool>> has_left_ = std::make_shared<std::atomic<bool>>(false);
   bool has_request_ = false;
   CallPointer call_;
 };
 
+KeyValueState::KeyValueState() : metrics({"kv_read", "kv_write", "kv_stream"}, LabelsOfCodes()) {}
+
 KeyValueService::KeyValueService(KeyValueParts parts,
                                  const std::vector<std::unique_ptr<DataPath>>& paths,
                                  Random& random)
-    : parts_(std::move(parts)),
-      totals_(new KeyValueTotals{
-          RequestMetrics({"kv_read", "kv_write", "kv_stream"}, LabelsOfCodes())}) {
-  // Watched values may take half of a budget.
-  const auto budget =
-      std::make_shared<flow::ByteBudget>(2 * BufferLimit(256 << 20, 48 << 20), parts_.clock);
+    : parts_(std::move(parts)) {
   for (const auto& path : paths)
-    shards_.push_back(std::make_unique<KeyValueShard>(parts_, *path, budget, random.Next()));
+    shards_.push_back(
+        std::make_unique<KeyValueShard>(parts_, *path, parts_.calls->budget(), random.Next()));
 }
 
 KeyValueService::~KeyValueService() = default;
@@ -190,9 +210,9 @@ void KeyValueService::NoteTime(int64_t time_us) {
   for (const auto& shard : shards_) shard->runtime().NoteTime(time_us);
 }
 
-void KeyValueService::Refuse() { totals_->is_refusing = true; }
+void KeyValueService::Refuse() { parts_.state->is_refusing = true; }
 
-bool KeyValueService::is_idle() const { return totals_->held_bytes == 0; }
+bool KeyValueService::is_idle() const { return parts_.state->unary_calls == 0; }
 
 void KeyValueService::Leave(const std::function<void()>& left) {
   Refuse();
@@ -201,15 +221,15 @@ void KeyValueService::Leave(const std::function<void()>& left) {
 }
 
 void KeyValueService::Collect(MetricSink& sink) const {
-  totals_->metrics.Collect(sink);
+  parts_.state->metrics.Collect(sink);
   sink.Gauge("ringleader_kv_streams", "Open watches and waits for locks of the key-value service.",
-             static_cast<double>(totals_->streams));
+             static_cast<double>(parts_.state->streams));
   sink.Counter("ringleader_kv_locks_lost_total",
                "Releases through the key-value service of locks that were broken or taken over.",
-               static_cast<double>(totals_->locks_lost));
+               static_cast<double>(parts_.state->locks_lost));
   sink.Counter("ringleader_kv_locks_taken_over_total",
                "Locks that the key-value service took from a holder that had stopped renewing.",
-               static_cast<double>(totals_->locks_taken_over));
+               static_cast<double>(parts_.state->locks_taken_over));
 }
 
 }  // namespace ringleader::gateway

@@ -16,33 +16,44 @@
 
 #include "common/env/random.h"
 #include "common/metrics/metrics.h"
+#include "common/metrics/request_metrics.h"
 #include "common/net/network.h"
+#include "gateway/calls/call_path.h"
+#include "gateway/key_value/listed_states.h"
 #include "gateway/workers/data_path.h"
 
 namespace ringleader::access {
 class Authorizer;
 }  // namespace ringleader::access
-namespace ringleader::serving {
-class TableMetrics;
-}  // namespace ringleader::serving
-#include "gateway/key_value/listed_states.h"
 
 namespace ringleader::gateway {
 
 class KeyValueShard;
-struct KeyValueTotals;
 
 inline constexpr absl::string_view kKeyValuePrefix = "/ringleader.kv.v1.KeyValue/";
 
-// They outlive the service.
+// The metrics and the phase of the service. Its calls share them, and may outlive it.
+struct KeyValueState {
+  KeyValueState();
+
+  RequestMetrics metrics;
+  std::atomic<uint64_t> unary_calls = 0;
+  std::atomic<uint64_t> streams = 0;
+  std::atomic<uint64_t> locks_lost = 0;
+  std::atomic<uint64_t> locks_taken_over = 0;
+  std::atomic<bool> is_refusing = false;
+};
+
+// The references outlive the service.
 struct KeyValueParts {
   Network& network;
   Threads& threads;
   Clock& clock;
-  serving::TableMetrics& tables;
+  std::shared_ptr<CallPath> calls;
   access::Authorizer* authorizer = nullptr;  // null in an open cluster
   std::string name;                          // of the watches' caches
   std::shared_ptr<ListedStates> listed = std::make_shared<ListedStates>();
+  std::shared_ptr<KeyValueState> state = std::make_shared<KeyValueState>();
 };
 
 class KeyValueService : public Service {
@@ -68,7 +79,6 @@ class KeyValueService : public Service {
   class Handler;
 
   const KeyValueParts parts_;
-  const std::shared_ptr<KeyValueTotals> totals_;
   std::vector<std::unique_ptr<KeyValueShard>> shards_;
   std::atomic<size_t> calls_{0};
 };

@@ -2,12 +2,9 @@
 
 #include "client/routing/incarnation.h"
 #include "gateway/workers/worker.h"
-#include "serving/activity/table_metrics.h"
 
 namespace ringleader::gateway {
 namespace {
-
-constexpr size_t kBatchedKeysMax = 200;
 
 data::v1::Response ShardHasClosed() { return UnavailableResponse(0, "The server is stopping."); }
 
@@ -30,7 +27,8 @@ KeyValueShard::~KeyValueShard() {
   runtime_->Detach();
 }
 
-void KeyValueShard::Execute(data::v1::Request request, client::ResponseCallback done) {
+void KeyValueShard::Execute(const GatewayCall& call, data::v1::Request request,
+                            client::ResponseCallback done) {
   if (is_closed_) return done(ShardHasClosed());
   // A response from the cache has not passed the router, and so has no incarnation.
   uint32_t incarnation = 0;
@@ -42,34 +40,12 @@ void KeyValueShard::Execute(data::v1::Request request, client::ResponseCallback 
     if (table != nullptr) incarnation = client::TableIncarnation(map.formation(), table->schema.id);
   }
   unanswered_.emplace_hint(unanswered_.end(), ++requests_, std::move(done));
-  auto answer = [this, number = requests_, incarnation, began = parts_.clock.Now(),
-                 counts = parts_.tables.Find(request),
-                 access = serving::TableAccessOf(request)](data::v1::Response response) {
-    if (const auto result = serving::TableResultOf(response); counts != nullptr && result)
-      counts->Record(access, *result, HolderElapsed(began, parts_.clock.Now()));
-    if (response.incarnation() == 0) response.set_incarnation(incarnation);
-    unanswered_.extract(number).mapped()(std::move(response));
-  };
-  path_.Execute(std::move(request), std::move(answer));
-}
-
-void KeyValueShard::BeginBatch(size_t keys, Task start) {
-  batches_.emplace_back(keys, std::move(start));
-  StartBatches();
-}
-
-void KeyValueShard::EndBatch(size_t keys) {
-  batched_keys_ -= keys;
-  if (!batches_.empty()) Post([this] { StartBatches(); });
-}
-
-void KeyValueShard::StartBatches() {
-  while (!batches_.empty() && batched_keys_ + batches_.front().first <= kBatchedKeysMax) {
-    auto [keys, start] = std::move(batches_.front());
-    batches_.pop_front();
-    batched_keys_ += keys;
-    start();
-  }
+  call.Execute(path_, std::move(request),
+               [this, number = requests_, incarnation](data::v1::Response response) {
+                 const client::TimingScope timing(response);
+                 if (response.incarnation() == 0) response.set_incarnation(incarnation);
+                 unanswered_.extract(number).mapped()(std::move(response));
+               });
 }
 
 }  // namespace ringleader::gateway

@@ -7,12 +7,12 @@
 #define RINGLEADER_GATEWAY_KEY_VALUE_KEY_VALUE_SHARD_H_
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <utility>
 
-#include "client/key_value_runtime.h"
+#include "client/key_value/key_value_runtime.h"
+#include "gateway/calls/gateway_call.h"
 #include "gateway/key_value/key_value_service.h"
 #include "gateway/key_value/lock_waiters.h"
 
@@ -27,28 +27,21 @@ class KeyValueShard {
   KeyValueShard& operator=(const KeyValueShard&) = delete;
 
   // The response to a get has its table's incarnation. `done` may run before this returns.
-  void Execute(data::v1::Request request, client::ResponseCallback done);
+  void Execute(const GatewayCall& call, data::v1::Request request, client::ResponseCallback done);
   void Post(Task task) { path_.executor().Post(std::move(task)); }
-  // Batches of reads take turns, because each key may return a large value. `start` runs when there
-  // is room for `keys` more, and must lead to a call of EndBatch.
-  void BeginBatch(size_t keys, Task start);
-  void EndBatch(size_t keys);
 
+  const KeyValueParts& parts() const { return parts_; }
   LockWaiters& lock_waiters() { return lock_waiters_; }
   const std::shared_ptr<ListedStates>& listed() const { return parts_.listed; }
   DataPath& path() const { return path_; }
   key_value::Runtime& runtime() const { return *runtime_; }
 
  private:
-  void StartBatches();
-
   const KeyValueParts& parts_;
   DataPath& path_;
   const std::shared_ptr<key_value::Runtime> runtime_;
   std::map<uint64_t, client::ResponseCallback> unanswered_;
   uint64_t requests_ = 0;
-  std::deque<std::pair<size_t, Task>> batches_;
-  size_t batched_keys_ = 0;
   LockWaiters lock_waiters_;
   bool is_closed_ = false;
 };

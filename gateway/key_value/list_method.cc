@@ -40,7 +40,7 @@ constexpr absl::string_view kScanMark = "\x01scan:";
 // The packages give up an attempt after 3 s.
 constexpr Duration kScannedPageTime = std::chrono::seconds(1);
 
-// Bounds the states that are held, and again those that are being read.
+// Bounds one state, and all that are held between their pages.
 uint64_t ListedBytesMax() { return BufferLimit(256 << 20, 32 << 20); }
 
 struct ListPosition {
@@ -99,26 +99,23 @@ void ContinueInNewState(const CallPointer& call, const ListedState& state, ListP
       "the prefix again"));
 }
 
-void ReadListedState(const CallPointer& call, const BucketHandle& bucket, const std::string& prefix,
+void ReadListedState(const CallPointer& call, const OpenedTable& bucket, const std::string& prefix,
                      const ListPosition& position) {
-  const auto state = std::make_shared<ListedStates::State>();
+  const auto state = std::make_shared<ListedStates::State>(call->shard().parts().calls->budget());
   state->bucket = bucket.name();
   state->prefix = prefix;
-  std::atomic<uint64_t>& reading = call->shard().listed()->reading_bytes();
-  const auto may_hold = [state, &reading](uint64_t bytes) {
-    const uint64_t all = reading += bytes - std::exchange(state->bytes, bytes);
+  const auto may_hold = [state](uint64_t bytes) {
     if (bytes > ListedBytesMax()) {
       return key_value::InvalidForBucket("the entries exceed this server's ",
                                          ListedBytesMax() >> 20,
                                          " MiB; read a longer prefix, or list only the keys");
     }
-    return all <= ListedBytesMax()
+    return bytes <= state->memory.bytes() || state->memory.TryAdd(bytes - state->memory.bytes())
                ? absl::OkStatus()
-               : MakeError(ErrorKind::kThrottled, "too many large prefixes are being read");
+               : MakeError(ErrorKind::kThrottled, "this server has no memory for the entries now");
   };
   key_value::ReadWholePrefix(bucket, prefix, may_hold)
-      .OnReady([call, state, &reading, position](absl::StatusOr<BucketEntries> entries) {
-        reading -= state->bytes;
+      .OnReady([call, state, position](absl::StatusOr<BucketEntries> entries) {
         if (!entries.ok()) return call->Finish(entries.status());
         state->values = std::move(entries->values);
         ContinueInNewState(call, state, position);
@@ -126,7 +123,7 @@ void ReadListedState(const CallPointer& call, const BucketHandle& bucket, const 
 }
 
 // Each page is authorized, although it needs no read.
-void ContinueListedState(const CallPointer& call, const BucketHandle& bucket,
+void ContinueListedState(const CallPointer& call, const OpenedTable& bucket,
                          const std::string& prefix, const ListPosition& position) {
   const absl::StatusOr<data::v1::Request> read = key_value::WatchedPrefix(bucket, prefix);
   if (!read.ok()) return call->Finish(key_value::InBucket(bucket, read.status()));
@@ -155,7 +152,7 @@ std::optional<key_value::ScanProgress> ScanOfToken(absl::string_view token) {
   return scan;
 }
 
-void ContinueScan(const CallPointer& call, const BucketHandle& bucket, const std::string& prefix,
+void ContinueScan(const CallPointer& call, const OpenedTable& bucket, const std::string& prefix,
                   key_value::ScanProgress progress) {
   const auto is_enough = [call](uint64_t bytes, Duration elapsed) {
     return bytes >= kListedPageBytes / 2 || elapsed >= kScannedPageTime || call->has_ended();
@@ -175,7 +172,7 @@ void ContinueScan(const CallPointer& call, const BucketHandle& bucket, const std
 }
 
 void ListInBucket(const CallPointer& call, const kv::v1::ListRequest& request,
-                  const BucketHandle& bucket) {
+                  const OpenedTable& bucket) {
   if (!bucket.is_ordered() && !request.keys_only() &&
       (HasFeature(call->runtime().router().map().cluster_version(), feature::kScanStamps) ||
        !request.page_token().empty())) {

@@ -7,9 +7,9 @@ namespace ringleader::gateway {
 
 void ListedStates::Put(uint64_t id, std::shared_ptr<const State> state, uint64_t bytes_max) {
   MutexLock lock(mutex_);
-  bytes_ += state->bytes;
+  bytes_ += state->memory.bytes();
   held_.emplace_back(id, std::move(state));
-  for (; bytes_ > bytes_max; held_.pop_front()) bytes_ -= held_.front().second->bytes;
+  for (; bytes_ > bytes_max; held_.pop_front()) bytes_ -= held_.front().second->memory.bytes();
 }
 
 std::shared_ptr<const ListedStates::State> ListedStates::Take(uint64_t id) {
@@ -17,7 +17,7 @@ std::shared_ptr<const ListedStates::State> ListedStates::Take(uint64_t id) {
   const auto found = std::ranges::find(held_, id, [](const auto& each) { return each.first; });
   if (found == held_.end()) return nullptr;
   std::shared_ptr<const State> state = std::move(found->second);
-  bytes_ -= state->bytes;
+  bytes_ -= state->memory.bytes();
   held_.erase(found);
   return state;
 }

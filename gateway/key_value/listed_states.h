@@ -3,24 +3,28 @@
 #ifndef RINGLEADER_GATEWAY_KEY_VALUE_LISTED_STATES_H_
 #define RINGLEADER_GATEWAY_KEY_VALUE_LISTED_STATES_H_
 
-#include <atomic>
 #include <cstdint>
 #include <list>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "common/base/mutex.h"
+#include "common/flow/byte_budget.h"
 
 namespace ringleader::gateway {
 
 class ListedStates {
  public:
   struct State {
+    explicit State(std::shared_ptr<flow::ByteBudget> budget)
+        : memory(std::move(budget), flow::ByteBudget::Use::kWork) {}
+
     std::string bucket;
     std::string prefix;
     std::map<std::string, std::string> values;
-    uint64_t bytes = 0;
+    flow::ByteBudget::Charge memory;
   };
 
   // Holds a state under a random id. The oldest ones go while all exceed `bytes_max`.
@@ -28,11 +32,7 @@ class ListedStates {
   // Removes a state and returns it, or returns null.
   std::shared_ptr<const State> Take(uint64_t id);
 
-  // Returns the bytes of the states that are still being read from their partitions.
-  std::atomic<uint64_t>& reading_bytes() { return reading_bytes_; }
-
  private:
-  std::atomic<uint64_t> reading_bytes_ = 0;
   Mutex mutex_;
   // The oldest first. Each has about 1 MiB or more, so they are few.
   std::list<std::pair<uint64_t, std::shared_ptr<const State>>> held_ ABSL_GUARDED_BY(mutex_);

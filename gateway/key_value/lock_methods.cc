@@ -31,7 +31,7 @@ Callback<WriteResult> FinishHoldersWrite(const CallPointer& call, const LockHold
             KindOf(status) == ErrorKind::kTableNotFound)
           status = MakeError(ErrorKind::kConditionFailed, "it was released, broken or taken over");
         if (counts_loss && KindOf(status) == ErrorKind::kConditionFailed)
-          ++call->totals().locks_lost;
+          ++call->state().locks_lost;
         call->Finish(key_value::InLock(table, name, status));
       };
 }
@@ -72,7 +72,7 @@ void CheckAcceptance(const CallPointer& call, const LockHolding& offer) {
 void SendOffer(const CallPointer& call, LockHolding holding,
                const absl::StatusOr<key_value::LockOffer>& offer) {
   if (!offer.ok()) return call->Finish(offer.status());
-  if (offer->is_takeover) ++call->totals().locks_taken_over;
+  if (offer->is_takeover) ++call->state().locks_taken_over;
   kv::v1::LockResponse response;
   response.set_token(offer->token);
   response.mutable_offer()->set_holder(holding.holder = offer->holder);
@@ -86,7 +86,7 @@ void SendOffer(const CallPointer& call, LockHolding holding,
 }
 
 void WaitForLock(const CallPointer& call, const kv::v1::LockRequest& request,
-                 const TableHandle& table) {
+                 const OpenedTable& table) {
   if (call->has_ended()) return;
   const std::string& name = request.lock().name();
   std::stop_source stop;
@@ -123,7 +123,7 @@ absl::StatusOr<LockHolding> HoldingOf(ServedCall& call, const kv::v1::Holding& h
   RETURN_IF_ERROR(key_value::CheckLockName(holding.lock().name()));
   if (holding.holder() == key_value::kBrokenHolder)
     return absl::InvalidArgumentError("the holding has no `holder`; pass on the offer of Lock");
-  return LockHolding{call.client().Table(TableOfLock(holding.lock())), holding.lock().name(),
+  return LockHolding{call.Table(TableOfLock(holding.lock())), holding.lock().name(),
                      holding.holder()};
 }
 
@@ -135,7 +135,7 @@ void Serve(const CallPointer& call, kv::v1::LockRequest request) {
   if (!valid.ok()) return call->Finish(valid);
   const std::string table(TableOfLock(request.lock()));
   call->OpenTable(table, key_value::LocksShape(), /*may_create=*/true,
-                  [call, given = std::move(request)](const TableHandle& locks, bool) {
+                  [call, given = std::move(request)](const OpenedTable& locks) {
                     WaitForLock(call, given, locks);
                   });
 }
@@ -153,7 +153,7 @@ void Serve(const CallPointer& call, kv::v1::RenewRequest request) {
 void Serve(const CallPointer& call, kv::v1::UnlockRequest request) {
   const absl::StatusOr<LockHolding> holding = HoldingOf(*call, request.holding());
   if (!holding.ok()) return call->Finish(holding.status());
-  call->NameCall(request);
+  call->NameBy(request);
   holding->Free(call->runtime(),
                 request.remove() ? LockHolding::Removal::kIfPossible : LockHolding::Removal::kNone,
                 {}, FinishHoldersWrite(call, *holding, /*counts_loss=*/true));

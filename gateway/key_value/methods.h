@@ -6,10 +6,12 @@
 #include <string>
 
 #include "client/key_value/lock_holding.h"
-#include "client/watched_reads.h"
+#include "client/key_value/watched_reads.h"
 #include "gateway/key_value/served_call.h"
 
 namespace ringleader::gateway {
+
+using key_value::OpenedTable;
 
 // bucket_methods.cc
 void Serve(const CallPointer& call, kv::v1::OpenBucketRequest request);

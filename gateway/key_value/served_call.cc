@@ -1,19 +1,28 @@
 #include "gateway/key_value/served_call.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
-#include "client/key_value/handles.h"
-#include "gateway/workers/buffer_limits.h"
+#include "access/request_authorization.h"
+#include "client/errors.h"
+#include "client/protocol/call_attempts.h"
+#include "client/routing/unchanged_writes.h"
+#include "common/probes/mutants.h"
+#include "common/process/features.h"
 #include "model/large_items.h"
+#include "model/token.h"
 
 namespace ringleader::gateway {
 namespace {
 
-constexpr uint64_t kBesideCallBytes = 4 << 10;
+// The state of a stream. It includes one small message, so only larger ones count as unread.
+constexpr uint64_t kStreamBytes = 8 << 10;
+constexpr uint64_t kSmallMessageBytesMax = 4 << 10;
 // A stream's reads and waits repeat each second, and may be a little early.
 constexpr Duration kHeartbeatPauseMin = std::chrono::milliseconds(700);
-
-uint64_t HeldBytesMax() { return BufferLimit(512 << 20, 64 << 20); }
-uint64_t StreamsMax() { return BufferLimit(50'000, 2000); }
+constexpr Duration kRoomPause = std::chrono::milliseconds(50);
+// The receipts order the writes of a call by one number. An Increment has the most writes.
+constexpr uint32_t kWritesPerAttempt = 128;
 
 absl::StatusCode GrpcCodeOf(const absl::Status& status) {
   using enum absl::StatusCode;
@@ -45,81 +54,168 @@ absl::StatusCode GrpcCodeOf(const absl::Status& status) {
 
 absl::Status ServerIsStopping() { return absl::UnavailableError("The server is stopping."); }
 
+serving::TableResult TableResultOfCode(absl::StatusCode code) {
+  using enum absl::StatusCode;
+  if (code == kOk) return serving::TableResult::kOk;
+  if (code == kResourceExhausted) return serving::TableResult::kThrottled;
+  const bool is_ours = code == kUnknown || code == kDeadlineExceeded || code == kUnavailable ||
+                       code == kInternal || code == kDataLoss;
+  return is_ours ? serving::TableResult::kServerError : serving::TableResult::kClientError;
+}
+
+absl::Status LibraryErrorOf(const absl::Status& refusal) {
+  return refusal.ok() ? refusal : client::StatusOfResponse(access::RefusalResponse(0, refusal));
+}
+
 }  // namespace
 
-ServedCall::ServedCall(Start start, KeyValueShard& shard)
+ServedCall::ServedCall(Start start, RequestAdmission::Arrival arrival, KeyValueShard& shard)
     : start_(std::move(start)),
       shard_(shard),
-      client_(std::make_shared<CallerClient>(shard, start_.guard)),
-      began_(runtime().clock().Now()) {
-  if (start_.is_stream) {
-    ++start_.totals->streams;
-  } else {
-    Hold(start_.request_bytes + kBesideCallBytes);
-  }
+      state_(shard.parts().state),
+      call_(std::make_shared<GatewayCall>(shard.parts().calls, std::move(arrival),
+                                          /*is_read=*/start_.kind != kWrite)),
+      stream_bytes_(shard.parts().calls->budget(), flow::ByteBudget::Use::kLasting),
+      reader_(shard.parts().calls->budget(), start_.peer,
+              [call = start_.call] { call->Cancel(); }) {
+  call_->Identify({.guard = start_.guard});
+  ++(start_.kind == kStream ? state_->streams : state_->unary_calls);
 }
 
-ServedCall::~ServedCall() {
-  if (start_.is_stream) --start_.totals->streams;
-  start_.totals->held_bytes -= held_bytes_;
-  start_.totals->unread_bytes -= unread_bytes_;
-}
-
-void ServedCall::Hold(uint64_t bytes) {
-  held_bytes_ += bytes;
-  start_.totals->held_bytes += bytes;
-}
-
-absl::Status ServedCall::Admit() const {
-  const KeyValueTotals& totals = *start_.totals;
-  if (totals.is_refusing) return ServerIsStopping();
-  if (start_.is_stream ? totals.streams > StreamsMax() : totals.held_bytes > HeldBytesMax()) {
-    return absl::ResourceExhaustedError(start_.is_stream
-                                            ? "The server has too many watches and waiters."
-                                            : "Too many calls wait for their answers.");
-  }
+absl::Status ServedCall::CheckMayBegin(uint64_t request_bytes) {
+  if (state_->is_refusing) return ServerIsStopping();
   if (shard_.path().cluster_version() == 0)
     return absl::UnavailableError("The server does not know the cluster yet.");
-  return client_->Authenticate();
+  if (start_.guard != nullptr) RETURN_IF_ERROR(start_.guard->Authenticate(kDataAction).status());
+  if (start_.kind != kStream || stream_bytes_.TryAdd(kStreamBytes + request_bytes))
+    return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      "The server has no memory left for watches and waiters. Use another, or raise its --memory.");
+}
+
+void ServedCall::Begin(uint64_t request_bytes, Serve serve) {
+  if (const absl::Status status = CheckMayBegin(request_bytes); !status.ok()) return Finish(status);
+  auto start = [self = shared_from_this(), run = std::move(serve)](bool is_admitted, bool) mutable {
+    if (is_admitted)
+      return self->shard_.Post([self, now = std::move(run)]() mutable { now(self); });
+    self->Finish(self->call_->IsAbandoned()
+                     ? absl::DeadlineExceededError("The call has waited until its deadline.")
+                     : absl::ResourceExhaustedError("The server is overloaded with such calls."));
+  };
+  start_.kind == kStream ? start(true, false) : call_->Admit(std::move(start));
+}
+
+// All servers must compute the same id, so the formula may not change.
+void ServedCall::SetId(absl::string_view identity, uint32_t attempt, bool is_batch) {
+  if (MUTANT("key-value-call-is-unnamed")) return;
+  const uint32_t counted = std::min(attempt, client::kUncountedAttempt / kWritesPerAttempt - 1);
+  id_ = {model::Xxh64(identity, 1), model::Xxh64(identity, 2),
+         counted == 0 ? client::kUncountedAttempt : counted * kWritesPerAttempt};
+  is_batch_ = is_batch;
+}
+
+void ServedCall::NameWrite(data::v1::Request& write, client::ResponseCallback& done) {
+  const uint32_t version = shard_.path().cluster_version();
+  client::AdaptUnchangedWrite(version, write, done);
+  const uint32_t earlier = writes_++;
+  is_batch_ ? id_.Name(write, earlier) : id_.Name(write, 0, earlier);
+  if (write.call().attempt() == kWritesPerAttempt && MUTANT("key-value-first-attempt-is-new"))
+    write.mutable_call()->set_attempt(client::kCollidingFirstAttempt);
+  if (!write.has_transact_write() || HasFeature(version, feature::kUnchangedWrites)) return;
+  // Older nodes recognize a commit only by a token. The actions of two attempts differ in the time
+  // of day that they contain, so a mismatch shows that the earlier one has committed.
+  write.mutable_transact_write()->set_request_token(
+      absl::StrCat("kv:", absl::Hex(id_.high), ":", absl::Hex(id_.low)));
+  done = [reply = std::move(done)](data::v1::Response response) mutable {
+    if (response.error() == data::v1::ERROR_TOKEN_MISMATCH) response.Clear();
+    reply(std::move(response));
+  };
+}
+
+void ServedCall::Execute(data::v1::Request request, client::ResponseCallback done) {
+  if (id_.attempt != 0 && serving::TableAccessOf(request) == serving::TableAccess::kWrite)
+    NameWrite(request, done);
+  if (const absl::Status allowed = call_->Authorize(request); !allowed.ok())
+    return done(access::RefusalResponse(0, allowed));
+  shard_.Execute(*call_, std::move(request), std::move(done));
+}
+
+key_value::OpenedTable ServedCall::Table(absl::string_view name) {
+  return {shared_from_this(), runtime(), name};
 }
 
 void ServedCall::OpenTable(absl::string_view name, const key_value::TableShape& shape,
-                           bool may_create, absl::AnyInvocable<void(TableHandle, bool)> then) {
+                           bool may_create, Opened then) {
   if (name.empty()) return Finish(absl::InvalidArgumentError("the request names no bucket"));
   if (model::IsReservedTable(name))
     return Finish(absl::InvalidArgumentError(model::kTableIsReserved));
-  key_value::OpenTableAsync(
-      *client_, runtime(), name, shape, may_create,
-      [self = shared_from_this(), table = client_->Table(name),
-       next = std::move(then)](const absl::StatusOr<key_value::OpenedTable>& opened) mutable {
-        opened.ok() ? next(std::move(table), opened->has_sort_key) : self->Finish(opened.status());
-      });
+  key_value::OpenTableAsync(Table(name), shape, may_create,
+                            [self = shared_from_this(), next = std::move(then)](
+                                const absl::StatusOr<key_value::OpenedTable>& opened) mutable {
+                              opened.ok() ? next(*opened) : self->Finish(opened.status());
+                            });
 }
 
-void ServedCall::OpenBucket(absl::string_view name, absl::AnyInvocable<void(BucketHandle)> then) {
+void ServedCall::OpenBucket(absl::string_view name, Opened then) {
   OpenTable(name, key_value::BucketShape(/*must_be_ordered=*/false), /*may_create=*/false,
-            [this, next = std::move(then)](TableHandle table, bool is_ordered) mutable {
-              next(key_value::Handles::Bucket(std::move(table), runtime(), is_ordered));
-            });
+            std::move(then));
 }
 
-// A large response counts until its call has ended, because the caller may not read it.
+absl::StatusOr<access::AuditEvent> ServedCall::AuthorizeCreation(const std::string& table,
+                                                                 bool sets_expiry) const {
+  access::Authorizer& authorizer = start_.guard->authorizer();
+  ASSIGN_OR_RETURN(const access::CallerPtr caller, start_.guard->Authenticate(kDataAction));
+  const access::AuditEvent event{
+      .caller = caller, .action = "dynamodb:CreateTable", .resource = access::TableResource(table)};
+  RETURN_IF_ERROR(AuthorizeEvent(&authorizer, event));
+  if (sets_expiry)
+    RETURN_IF_ERROR(authorizer.Authorize(caller, "dynamodb:UpdateTimeToLive", event.resource));
+  return event;
+}
+
+// Every client may see which tables exist, so DescribeTable needs no permission here.
+void ServedCall::CallOnTable(absl::string_view method, const std::string& table, bool sets_expiry,
+                             const google::protobuf::MessageLite& request,
+                             Callback<coordinator::v1::TableResponse> done) {
+  using Answer = absl::StatusOr<coordinator::v1::TableResponse>;
+  if (start_.guard != nullptr && method != "DescribeTable") {
+    absl::StatusOr<access::AuditEvent> event = AuthorizeCreation(table, sets_expiry);
+    if (!event.ok()) return done(LibraryErrorOf(event.status()));
+    done = [&trail = start_.guard->authorizer().trail(), own = runtime().shared_from_this(),
+            change = *std::move(event), reply = std::move(done)](const Answer& answer) mutable {
+      change.SetError(answer.status());
+      trail.RecordChange(change, [own, answer, later = std::move(reply)]() mutable {
+        own->Post([answer, now = std::move(later)]() mutable { now(answer); });
+      });
+    };
+  }
+  DataPath& path = shard_.path();
+  path.admin().Call(method, request, path.router().options().timeout, std::move(done));
+}
+
+// Only reads have large responses, so the caller can repeat a refused one. A large response counts
+// until its call has ended, because the caller may not read it.
 void ServedCall::Reply(const google::protobuf::MessageLite& response) {
-  std::string bytes = response.SerializeAsString();
-  if (bytes.size() > kBesideCallBytes && start_.totals->held_bytes > HeldBytesMax())
-    return End(absl::ResourceExhaustedError("Too many answers wait to be sent."));
-  Hold(bytes.size());
-  start_.call->Send(std::move(bytes));
-  End(absl::OkStatus());
+  if (has_ended_) return;
+  const size_t bytes = response.ByteSizeLong();
+  if (bytes > kSmallMessageBytesMax) {
+    if (!reader_.MakeRoom())
+      return End(absl::ResourceExhaustedError("Too many answers wait to be read."));
+    reader_.Set(bytes);
+  }
+  start_.call->Send(response.SerializeAsString());
+  End(absl::OkStatus(), bytes);
 }
 
 void ServedCall::Finish(const absl::Status& status) {
-  if (status.ok() && !start_.is_stream) return Reply(kv::v1::Done());
+  if (status.ok() && start_.kind != kStream) return Reply(kv::v1::Done());
   End(absl::Status(GrpcCodeOf(status), status.message()));
 }
 
-void ServedCall::End(const absl::Status& status) {
+void ServedCall::End(const absl::Status& status, uint64_t response_bytes) {
   if (std::exchange(has_ended_, true)) return;
+  call_->End(status.ok(), response_bytes);
+  stream_bytes_.Set(0);
   Count(status.code());
   start_.call->Finish(status);
   if (on_end_) runtime().Post([self = shared_from_this()] { self->RunOnEnd(); });
@@ -128,40 +224,64 @@ void ServedCall::End(const absl::Status& status) {
 // A stream counts with its first message.
 void ServedCall::Count(absl::StatusCode code) {
   if (std::exchange(is_counted_, true)) return;
-  start_.totals->metrics.Record(start_.method, static_cast<size_t>(code),
-                                HolderElapsed(began_, runtime().clock().Now()));
+  const Duration elapsed = call_->Elapsed();
+  state_->metrics.Record(start_.kind, static_cast<size_t>(code), elapsed);
+  call_->Count(call_->table(), TableResultOfCode(code), elapsed);
+  if (start_.kind == kStream || elapsed < client::kSlowRequestMin) return;
+  call_->NoteSlow("kv", "", code == absl::StatusCode::kOk ? "" : absl::StatusCodeToString(code),
+                  elapsed);
 }
 
 bool ServedCall::Send(const google::protobuf::MessageLite& message) {
   if (has_ended_) return false;
   std::string bytes = message.SerializeAsString();
-  if (bytes.size() > kBesideCallBytes && start_.totals->unread_bytes > HeldBytesMax() / 4) {
-    End(absl::ResourceExhaustedError("Too many messages of watches wait to be read."));
-    return false;
-  }
-  start_.totals->unread_bytes += bytes.size();
-  unread_bytes_ += bytes.size();
+  if (bytes.size() > kSmallMessageBytesMax) has_unread_ = true;
   last_sent_ = runtime().clock().Now();
   Count(absl::StatusCode::kOk);
-  if (start_.call->Send(std::move(bytes))) return true;
-  End(absl::UnavailableError("The client does not read its stream."));
-  return false;
+  const bool is_queued = start_.call->Send(std::move(bytes));
+  CountUnread();
+  if (!is_queued) End(absl::UnavailableError("The client does not read its stream."));
+  return is_queued;
+}
+
+void ServedCall::CountUnread() {
+  if (!has_unread_) return;
+  MutexLock lock(unread_mutex_);
+  const uint64_t bytes = start_.call->queued_bytes();
+  reader_.Set(bytes > kSmallMessageBytesMax ? bytes : 0);
 }
 
 bool ServedCall::MaySend() {
-  if (start_.call->queued_bytes() == 0) return true;
-  wants_idle_ = true;
-  return start_.call->queued_bytes() == 0;
+  if (start_.call->queued_bytes() != 0) {
+    wants_idle_ = true;
+    if (start_.call->queued_bytes() != 0) return false;
+  }
+  if (awaits_room_) return false;
+  if (reader_.MakeRoom()) return true;
+  awaits_room_ = true;
+  runtime().executor().PostAfter(kRoomPause, [self = shared_from_this()] {
+    self->awaits_room_ = false;
+    if (self->on_idle_) self->on_idle_();
+  });
+  return false;
 }
 
 bool ServedCall::IsHeartbeatDue() const {
   return !is_counted_ || WaiterElapsed(last_sent_, runtime().clock().Now()) >= kHeartbeatPauseMin;
 }
 
+absl::Status ServedCall::AuthorizeSharedRead(const data::v1::Request& read, bool reveals) {
+  if (start_.guard == nullptr) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const access::CallerPtr caller, start_.guard->Authenticate(kDataAction));
+  if (std::exchange(verified_reader_, caller) == caller && !reveals) return absl::OkStatus();
+  data::v1::Request copy = read;
+  return LibraryErrorOf(call_->Authorize(copy));
+}
+
 bool ServedCall::MayContinue(const data::v1::Request& read, bool reveals) {
   if (has_ended_) return false;
   const absl::Status status =
-      start_.totals->is_refusing ? ServerIsStopping() : client_->AuthorizeSharedRead(read, reveals);
+      state_->is_refusing ? ServerIsStopping() : AuthorizeSharedRead(read, reveals);
   if (!status.ok()) Finish(status);
   return status.ok();
 }
@@ -178,7 +298,7 @@ void ServedCall::RunOnEnd() {
 }
 
 void ServedCall::NoteSendIdle() {
-  start_.totals->unread_bytes -= unread_bytes_.exchange(0);
+  CountUnread();
   if (!wants_idle_.exchange(false)) return;
   shard_.Post([self = shared_from_this()] {
     if (self->on_idle_) self->on_idle_();
@@ -186,7 +306,9 @@ void ServedCall::NoteSendIdle() {
 }
 
 void ServedCall::NoteEnd() {
-  if (!start_.is_stream) return;
+  --(start_.kind == kStream ? state_->streams : state_->unary_calls);
+  reader_.Set(0);
+  if (start_.kind != kStream) return;
   shard_.Post([self = shared_from_this()] { self->End(absl::CancelledError()); });
 }
 

@@ -1,6 +1,6 @@
-// ServedCall is one call of the key-value service, from its request to its end. It turns the
-// library's errors into gRPC's, and counts the call against the service's limits and in its
-// metrics.
+// ServedCall translates between gRPC and the GatewayCall of one call of the key-value service. It
+// takes the native requests of the library's buckets and locks, turns their errors into gRPC's, and
+// sends the messages.
 //
 // Threads: the network's, until the call is admitted, and then its shard's executor.
 #ifndef RINGLEADER_GATEWAY_KEY_VALUE_SERVED_CALL_H_
@@ -13,52 +13,51 @@
 #include <utility>
 
 #include "client/key_value/open_table.h"
-#include "common/metrics/request_metrics.h"
-#include "gateway/key_value/caller_client.h"
-#include "ringleader/bucket.h"
+#include "gateway/calls/call_id.h"
+#include "gateway/calls/gateway_call.h"
+#include "gateway/key_value/key_value_shard.h"
 #include "ringleader/kv/v1/kv.pb.h"
 
 namespace ringleader::gateway {
 
-// Of all calls, which may outlive the service.
-struct KeyValueTotals {
-  RequestMetrics metrics;
-  std::atomic<uint64_t> held_bytes = 0;  // of the unary calls that have not ended
-  std::atomic<uint64_t> streams = 0;
-  std::atomic<uint64_t> unread_bytes = 0;  // of the streams
-  std::atomic<uint64_t> locks_lost = 0;
-  std::atomic<uint64_t> locks_taken_over = 0;
-  std::atomic<bool> is_refusing = false;
-};
-
-class ServedCall : public std::enable_shared_from_this<ServedCall> {
+class ServedCall final : public client::BucketSender,
+                         public std::enable_shared_from_this<ServedCall> {
  public:
+  // The metrics have one operation for each kind.
+  enum Kind : uint8_t { kRead, kWrite, kStream };
+  using Serve = absl::AnyInvocable<void(const std::shared_ptr<ServedCall>&)>;
   struct Start {
-    std::shared_ptr<KeyValueTotals> totals;
     std::shared_ptr<Call> call;
-    std::shared_ptr<access::CallGuard> guard;
-    size_t method = 0;  // its place in the metrics
-    bool is_stream = false;
-    uint64_t request_bytes = 0;
+    std::string peer;
+    std::shared_ptr<access::CallGuard> guard;  // null if the caller is trusted
+    Kind kind = kRead;
   };
 
-  ServedCall(Start start, KeyValueShard& shard);
-  ~ServedCall();
+  ServedCall(Start start, RequestAdmission::Arrival arrival, KeyValueShard& shard);
 
-  // Returns why the call may not run, as a gRPC status.
-  absl::Status Admit() const;
-  // Makes the writes of a request with a call id apply once.
+  // Runs `serve` on the shard's executor once the call may start, or ends the call.
+  void Begin(uint64_t request_bytes, Serve serve);
+  // Makes the writes of a request with a call id apply once. The writes of a batch are independent.
+  // Otherwise each write follows a failed one, and at most one applies.
   template <typename Request>
-  void NameCall(Request& request, bool is_batch = false) {
+  void NameBy(Request& request, bool is_batch = false) {
     if (request.call().id().empty()) return;
     const uint32_t attempt = request.call().attempt();
     request.mutable_call()->clear_attempt();
-    client_->NameCall(request.SerializeAsString() + request.GetTypeName(), attempt, is_batch);
+    SetId(request.SerializeAsString() + request.GetTypeName(), attempt, is_batch);
   }
-  // These end the call if the table does not open. The handles are valid while the call exists.
+  // Returns a table without checking it. It keeps the call alive.
+  key_value::OpenedTable Table(absl::string_view name);
+  // These end the call if the table does not open.
+  using Opened = absl::AnyInvocable<void(const key_value::OpenedTable&)>;
   void OpenTable(absl::string_view name, const key_value::TableShape& shape, bool may_create,
-                 absl::AnyInvocable<void(TableHandle, bool has_sort_key)> then);
-  void OpenBucket(absl::string_view name, absl::AnyInvocable<void(BucketHandle)> then);
+                 Opened then);
+  void OpenBucket(absl::string_view name, Opened then);
+
+  void Execute(data::v1::Request request, client::ResponseCallback done) override;
+  void CallOnTable(absl::string_view method, const std::string& table, bool sets_expiry,
+                   const google::protobuf::MessageLite& request,
+                   Callback<coordinator::v1::TableResponse> done) override;
 
   // These end the call. An error is the library's or gRPC's, and OK sends an empty response.
   void Reply(const google::protobuf::MessageLite& response);
@@ -70,11 +69,13 @@ class ServedCall : public std::enable_shared_from_this<ServedCall> {
 
   // The rest is for streams. Send returns false if the stream has ended.
   bool Send(const google::protobuf::MessageLite& message);
-  // Returns true if the client has taken all messages. Otherwise `on_idle` runs once it has.
+  // Returns true if the client has taken all messages, and the budget has room for another.
+  // Otherwise `on_idle` runs later.
   bool MaySend();
   // Returns whether a client that wants a message each second needs one now.
   bool IsHeartbeatDue() const;
-  // Ends the stream and returns false, unless the caller may still follow `read`.
+  // Ends the stream and returns false, unless the caller may still follow `read`. Without
+  // `reveals`, an earlier verdict stands while the access records stay the same.
   bool MayContinue(const data::v1::Request& read, bool reveals);
   // `on_end` runs in a task of its own, also if the stream has already ended.
   void Follow(Task on_end, Task on_idle = nullptr);
@@ -84,26 +85,40 @@ class ServedCall : public std::enable_shared_from_this<ServedCall> {
   void NoteSendIdle();
   void NoteEnd();
 
-  KeyValueTotals& totals() const { return *start_.totals; }
+  GatewayCall& gateway_call() const { return *call_; }
+  KeyValueState& state() const { return *state_; }
   KeyValueShard& shard() const { return shard_; }
-  Client& client() const { return *client_; }
   key_value::Runtime& runtime() const { return shard_.runtime(); }
 
  private:
-  void Hold(uint64_t bytes);
-  void End(const absl::Status& status);
+  absl::Status CheckMayBegin(uint64_t request_bytes);
+  void SetId(absl::string_view identity, uint32_t attempt, bool is_batch);
+  void NameWrite(data::v1::Request& write, client::ResponseCallback& done);
+  absl::Status AuthorizeSharedRead(const data::v1::Request& read, bool reveals);
+  absl::StatusOr<access::AuditEvent> AuthorizeCreation(const std::string& table,
+                                                       bool sets_expiry) const;
+  void CountUnread();
+  void End(const absl::Status& status, uint64_t response_bytes = 0);
   void Count(absl::StatusCode code);
   void RunOnEnd();
 
   const Start start_;
   KeyValueShard& shard_;
-  const std::shared_ptr<CallerClient> client_;
-  const Instant began_;
+  const std::shared_ptr<KeyValueState> state_;
+  const std::shared_ptr<GatewayCall> call_;
+  flow::ByteBudget::Charge stream_bytes_;
+  flow::ByteBudget::Reader reader_;
+  Mutex unread_mutex_;                    // orders the counts of `reader_`
+  std::atomic<bool> has_unread_ = false;  // `reader_` has ever counted any
+
+  CallId id_;
+  bool is_batch_ = false;
+  uint32_t writes_ = 0;
+  access::CallerPtr verified_reader_;  // as of the last verdict of AuthorizeSharedRead
   Instant last_sent_;
-  uint64_t held_bytes_ = 0;
   bool is_counted_ = false;
   bool has_ended_ = false;
-  std::atomic<uint64_t> unread_bytes_ = 0;
+  bool awaits_room_ = false;
   std::atomic<bool> wants_idle_ = false;
   Task on_end_;
   Task on_idle_;

@@ -142,7 +142,7 @@ absl::StatusOr<kv::v1::WatchLockResponse> HolderOfLock(const Snapshot& item) {
 }  // namespace
 
 void Serve(const CallPointer& call, kv::v1::WatchRequest request) {
-  call->OpenBucket(request.bucket(), [call, request](const BucketHandle& bucket) {
+  call->OpenBucket(request.bucket(), [call, request](const OpenedTable& bucket) {
     if (const absl::Status valid = key_value::CheckBucketKey(bucket, request.key()); !valid.ok())
       return call->Finish(key_value::InBucket(bucket, valid));
     const data::v1::Request get =
@@ -154,7 +154,7 @@ void Serve(const CallPointer& call, kv::v1::WatchRequest request) {
 }
 
 void Serve(const CallPointer& call, kv::v1::WatchPrefixRequest request) {
-  call->OpenBucket(request.bucket(), [call, request](const BucketHandle& bucket) {
+  call->OpenBucket(request.bucket(), [call, request](const OpenedTable& bucket) {
     const auto query = key_value::WatchedPrefix(bucket, request.prefix());
     if (!query.ok()) return call->Finish(key_value::InBucket(bucket, query.status()));
     WatchStream::Start(std::make_shared<PrefixStream>(call, *query, request.heartbeats()),
@@ -166,7 +166,7 @@ void Serve(const CallPointer& call, kv::v1::WatchLockRequest request) {
   if (const absl::Status valid = key_value::CheckLockName(request.lock().name()); !valid.ok())
     return call->Finish(valid);
   call->OpenTable(TableOfLock(request.lock()), key_value::LocksShape(), /*may_create=*/true,
-                  [call, request](const TableHandle& locks, bool) {
+                  [call, request](const OpenedTable& locks) {
                     const Attributes key = key_value::LockKey(request.lock().name());
                     const data::v1::Request get = client::GetRequest(locks.name(), *key.item(), {});
                     WatchStream::Start(std::make_shared<ItemStream<kv::v1::WatchLockResponse>>(

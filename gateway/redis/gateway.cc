@@ -112,7 +112,7 @@ struct Gateway::ClientThread : Thread {
                       std::move(done));
                 },
                 owner.port_};
-  Connections connections{server, door.workers()};
+  Connections connections{server, door.workers(), door.calls()->budget()};
 };
 
 Gateway::Gateway()

@@ -7,9 +7,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 #include "client/admin.h"
 #include "client/routing/request_sender.h"
+#include "common/flow/deadline.h"
 
 namespace ringleader::gateway {
 
@@ -21,7 +23,12 @@ class DataPath {
 
   // `done` runs on the executor, or before this returns if the item is cached or the request is
   // refused at once.
-  virtual void Execute(data::v1::Request request, client::ResponseCallback done) = 0;
+  void Execute(data::v1::Request request, client::ResponseCallback done) {
+    ExecuteFor({}, std::move(request), std::move(done));
+  }
+  // Also ends the retries of a request that no cache serves, as Router::ExecuteFor does.
+  virtual void ExecuteFor(flow::Callers callers, data::v1::Request request,
+                          client::ResponseCallback done) = 0;
 
   // These return the cluster's version and its random id, or 0 before the first map.
   virtual uint32_t cluster_version() const = 0;

@@ -90,7 +90,8 @@ std::string Worker::Refusal() const {
                           : "Upgrade the gateway.");
 }
 
-void Worker::Execute(data::v1::Request request, client::ResponseCallback done) {
+void Worker::ExecuteFor(flow::Callers callers, data::v1::Request request,
+                        client::ResponseCallback done) {
   if (!serves_) return done(UnavailableResponse(request.id(), Refusal()));
   request.set_relayed(true);
   client::ResponseCallback outward = [done = std::move(done)](Response response) mutable {
@@ -100,20 +101,12 @@ void Worker::Execute(data::v1::Request request, client::ResponseCallback done) {
     executor_->Post([this, read = std::move(request), reply = std::move(outward)]() mutable {
       ReadIndex(std::move(read), std::move(reply));
     });
+  } else if (request.has_get() || request.has_query()) {
+    Send(std::move(request), std::move(outward));
   } else {
     client::CachedReads::ReleaseBeforeWrite(caches_, request);
-    Send(std::move(request), std::move(outward));
+    router_->ExecuteFor(std::move(callers), std::move(request), std::move(outward));
   }
-}
-
-void Worker::WriteFor(flow::Callers callers, data::v1::Request request,
-                      client::ResponseCallback done) {
-  if (!serves_) return done(UnavailableResponse(request.id(), Refusal()));
-  request.set_relayed(true);
-  client::CachedReads::ReleaseBeforeWrite(caches_, request);
-  router_->ExecuteFor(
-      std::move(callers), std::move(request),
-      [done = std::move(done)](Response response) mutable { done(Outward(std::move(response))); });
 }
 
 void Worker::Send(data::v1::Request request, client::ResponseCallback done) {

@@ -16,7 +16,6 @@
 #include "client/admin.h"
 #include "client/cache/cached_reads.h"
 #include "client/routing/request_sender.h"
-#include "common/flow/deadline.h"
 #include "common/process/cluster_version.h"
 #include "gateway/workers/data_path.h"
 
@@ -42,9 +41,8 @@ class Worker final : public DataPath {
     caches_ = std::move(caches);
   }
 
-  void Execute(data::v1::Request request, client::ResponseCallback done) override;
-  // Executes a write or a transaction as Router::ExecuteFor does.
-  void WriteFor(flow::Callers callers, data::v1::Request request, client::ResponseCallback done);
+  void ExecuteFor(flow::Callers callers, data::v1::Request request,
+                  client::ResponseCallback done) override;
 
   // Takes a complete map, or the changes since the previous one. `on_misfit` runs on the executor
   // if the changes do not fit, so that a complete map is needed.

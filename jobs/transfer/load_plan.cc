@@ -6,7 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_replace.h"
 #include "access/identity/catalog.h"
-#include "client/bucket_format.h"
+#include "client/key_value/bucket_format.h"
 #include "common/base/status.h"
 #include "jobs/transfer/transfers.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"

@@ -8,7 +8,6 @@
 #include "client/client_request.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/bucket_prefixes.h"
-#include "client/key_value/handles.h"
 #include "client/key_value/open_table.h"
 #include "client/routing/incarnation.h"
 #include "model/large_items.h"
@@ -28,8 +27,8 @@ constexpr size_t kLargePrefixesMax = 4096;
 // Lifetimes judges the items of one answer.
 class Lifetimes {
  public:
-  explicit Lifetimes(const BucketHandle& bucket)
-      : clock_(key_value::Handles::RuntimeOf(bucket).clock()), began_boot_(clock_.Now().boot) {}
+  explicit Lifetimes(const key_value::OpenedTable& bucket)
+      : clock_(bucket.runtime().clock()), began_boot_(clock_.Now().boot) {}
 
   bool IsLive(const Item& item) {
     const double left_ms = key_value::MillisToExpiry(item, key_value::kBucketExpiry, clock_);
@@ -56,7 +55,8 @@ class Lifetimes {
 };
 
 // Returns nothing for a table that is not in the map, because asking for it would need a right.
-std::optional<BucketHandle> FindBucket(client::Connection& connection, const std::string& name) {
+std::optional<key_value::OpenedTable> FindBucket(client::Connection& connection,
+                                                 const std::string& name) {
   const client::MapTable* const table = connection.router().map().FindTable(name);
   const absl::StatusOr<key_value::Runtime*> runtime = key_value::Runtime::Of(connection);
   if (table == nullptr || !runtime.ok() || model::IsReservedTable(name) ||
@@ -67,11 +67,11 @@ std::optional<BucketHandle> FindBucket(client::Connection& connection, const std
   if (std::ranges::find(shape.keys, table->schema.key) == shape.keys.end() ||
       (!expiry.empty() && expiry != key_value::kBucketExpiry))
     return std::nullopt;
-  return key_value::Handles::Bucket(connection.Table(name), **runtime,
-                                    table->schema.key.sort.has_value());
+  return key_value::OpenedTable({std::shared_ptr<void>(), &connection}, **runtime, name,
+                                table->schema.key.sort.has_value());
 }
 
-BucketReads::Answer AnswerOfGets(const BucketHandle& bucket,
+BucketReads::Answer AnswerOfGets(const key_value::OpenedTable& bucket,
                                  const std::vector<data::v1::Response>& responses, bool is_batch) {
   Lifetimes lifetimes(bucket);
   kv::v1::BatchGetResponse batch;
@@ -87,8 +87,8 @@ BucketReads::Answer AnswerOfGets(const BucketHandle& bucket,
   return is_batch ? lifetimes.AnswerWith(batch) : lifetimes.AnswerWith(batch.values(0));
 }
 
-void ReadKeys(const BucketHandle& bucket, TicketedPath& path, const std::vector<std::string>& keys,
-              bool is_batch, BucketReads::Done done) {
+void ReadKeys(const key_value::OpenedTable& bucket, TicketedPath& path,
+              const std::vector<std::string>& keys, bool is_batch, BucketReads::Done done) {
   const auto is_valid = [&](const std::string& key) {
     return key_value::CheckBucketKey(bucket, key).ok();
   };
@@ -116,7 +116,7 @@ void ReadKeys(const BucketHandle& bucket, TicketedPath& path, const std::vector<
   }
 }
 
-BucketReads::Answer AnswerOfPage(const BucketHandle& bucket, QueryPage page) {
+BucketReads::Answer AnswerOfPage(const key_value::OpenedTable& bucket, QueryPage page) {
   Lifetimes lifetimes(bucket);
   kv::v1::ListResponse listed;
   for (Item& item : page.items) {
@@ -139,7 +139,7 @@ void BucketReads::Read(client::Connection& connection, TicketedPath& path,
   // All three requests have the bucket in field 1, and their keys or their prefix in field 2.
   kv::v1::BatchGetRequest request;
   if (!request.ParseFromString(body)) return done({"error"});
-  const std::optional<BucketHandle> bucket = FindBucket(connection, request.bucket());
+  const std::optional<key_value::OpenedTable> bucket = FindBucket(connection, request.bucket());
   const std::vector<std::string> keys(request.keys().begin(), request.keys().end());
   if (!bucket.has_value()) return done({"error"});
   if (operation == "kv.List")
@@ -147,7 +147,7 @@ void BucketReads::Read(client::Connection& connection, TicketedPath& path,
   ReadKeys(*bucket, path, keys, /*is_batch=*/operation == "kv.BatchGet", std::move(done));
 }
 
-void BucketReads::ReadPrefix(const BucketHandle& bucket, TicketedPath& path,
+void BucketReads::ReadPrefix(const key_value::OpenedTable& bucket, TicketedPath& path,
                              const std::string& prefix, Done done) {
   if (!bucket.is_ordered()) return done({"ineligible"});
   absl::StatusOr<data::v1::Request> query = key_value::WatchedPrefix(bucket, prefix);

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "client/connection.h"
-#include "ringleader/bucket.h"
+#include "client/key_value/opened_table.h"
 #include "standalone/agent/ticketed_path.h"
 
 namespace ringleader::agent {
@@ -34,8 +34,8 @@ class BucketReads {
             const std::string& body, Done done);
 
  private:
-  void ReadPrefix(const BucketHandle& bucket, TicketedPath& path, const std::string& prefix,
-                  Done done);
+  void ReadPrefix(const key_value::OpenedTable& bucket, TicketedPath& path,
+                  const std::string& prefix, Done done);
 
   // By bucket and prefix: until when it counts as larger than a page. A server must read such a
   // prefix, so a read here would only double the work.

@@ -8,7 +8,8 @@
 
 namespace ringleader::agent {
 
-void TicketedPath::Execute(data::v1::Request request, client::ResponseCallback done) {
+void TicketedPath::ExecuteFor(flow::Callers /*callers*/, data::v1::Request request,
+                              client::ResponseCallback done) {
   CHECK(request.has_query() || (request.has_get() && !request.get().has_expressions()));
   if (!waiting_.empty()) {
     waiting_.emplace_back(std::move(request), std::move(done));

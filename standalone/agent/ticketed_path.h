@@ -27,7 +27,8 @@ class TicketedPath final : public gateway::DataPath {
   bool probes() const { return probes_; }
 
   // Takes a Get of a whole item, or a Query. `done` must keep this object alive.
-  void Execute(data::v1::Request request, client::ResponseCallback done) override;
+  void ExecuteFor(flow::Callers callers, data::v1::Request request,
+                  client::ResponseCallback done) override;
   uint32_t cluster_version() const override { return connection_.router().map().cluster_version(); }
   uint64_t formation() const override { return connection_.router().map().formation(); }
   Executor& executor() override { return connection_.executor(); }

@@ -28,7 +28,7 @@ SCHEMA = "model/table_schema.h"
 SERVER = "serving/data_server.h"
 SESSIONS = "node/partition/state/sessions.h"
 TRANSACTION = "client/protocol/transactions.h"
-WATCH = "client/watched_reads.cc"
+WATCH = "client/key_value/watched_reads.cc"
 BUCKET_KEYS = ("client/key_value/bucket_items.cc kHashedKeyBytesMax",
                "client/key_value/bucket_items.cc kOrderedKeyBytesMax")
 
@@ -88,8 +88,8 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("up to {} keys with up to {}", "client/key_value/bucket_items.h kTransactionKeysMax",
          f"{TRANSACTION} item_bytes_max"),
         ("beyond {} caching clients of one node", "node/lease/cache_sessions.h sessions_max"),
-        ("Above {}, the poll", "client/watched_reads.h kSmallResultBytesMax"),
-        ("A watched prefix may have {}", "client/watched_reads.h kWatchedBytesMax"),
+        ("Above {}, the poll", "client/key_value/watched_reads.h kSmallResultBytesMax"),
+        ("A watched prefix may have {}", "client/key_value/watched_reads.h kWatchedBytesMax"),
         ("which is {} unless an option", "client/include/ringleader/lock.h term 0.001"),
         ("polls every {}", f"{WATCH} kUnleasedPauseMax"),
         ("not used for {}", "ctl/key_value/lock_table.cc unused_s"),

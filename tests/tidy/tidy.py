@@ -42,7 +42,7 @@ SUB_FOLDERS = {
     "access": ["policy", "identity", "audit", ".", "oidc", "iam"],
     "jobs": ["formats", "snapshot", "runner", "triggers", "regions", "steps", "backup", "transfer", "calls", "."],
     "client": ["include", "protocol", "routing", "cache", "board", ".", "table", "key_value"],
-    "gateway": ["workers", "grpc", "key_value", "data", "dynamodb", "redis", "console", "."],
+    "gateway": ["workers", "calls", "grpc", "key_value", "data", "dynamodb", "redis", "console", "."],
     "gateway/dynamodb": ["operations", "lambda"],
     "gateway/redis": ["io", "storage", "scripts", "execution", "messaging", "background", "server", "."],
     "ctl": ["frame", "cluster", "access", "jobs", "transfer", "apply", "copy", "repair", "tables", "key_value", "redis", "."],
@@ -52,6 +52,8 @@ SUB_FOLDERS = {
     "coordinator": ["metadata", "placement", "health", "sickness", "bootstrap", "control", "recovery", "service", "auth", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "gateways", "sick", "regions", "key_value", "."],
 }
+# A connection owns the runtime of its buckets and locks.
+UPWARD_INCLUDES = {("client/connection.cc", "client/key_value/key_value_runtime.h")}
 # The two protocols are independent of each other, and so are the kinds of job.
 FORBIDDEN_SUB_FOLDER_EDGES = {("gateway", "redis", "dynamodb"), ("jobs", "regions", "triggers"),
                               *(("jobs", kind, other) for kind in ("steps", "backup", "transfer") for other in ("triggers", "regions"))}
@@ -163,6 +165,8 @@ def check_order_within(folder: str, path: str, lines: list[str]) -> Iterator[tup
     for number, line in enumerate(lines, 1):
         match = re.match(rf'#include "({folder}/[^"]*)', line)
         other = sub_folder_of(match.group(1), folder) if match else own
+        if match and (path, match.group(1)) in UPWARD_INCLUDES:
+            continue
         if other in order[order.index(own) + 1:] or (folder, own, other) in FORBIDDEN_SUB_FOLDER_EDGES:
             yield number, f"{folder}/{own}/ must not include {folder}/{other}/"
 

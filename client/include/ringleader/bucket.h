@@ -109,8 +109,8 @@ class BucketHandle {
   static constexpr size_t kValueBytesMax = 400'000;
 
   // Return the name of the bucket's table, and its kind.
-  const std::string& name() const { return table_.name(); }
-  bool is_ordered() const { return is_ordered_; }
+  const std::string& name() const;
+  bool is_ordered() const;
 
   // Returns the value and its version.
   Found Get(absl::string_view key) const;
@@ -182,16 +182,13 @@ class BucketHandle {
   WatchHandle WatchPrefix(absl::string_view prefix, WatchCallback<BucketEntries> callback) const;
 
  private:
-  friend class BucketTransaction;
   friend class Client;
-  friend struct key_value::Handles;
 
-  BucketHandle(TableHandle table, key_value::Runtime& runtime, bool is_ordered)
-      : table_(std::move(table)), runtime_(&runtime), is_ordered_(is_ordered) {}
+  BucketHandle(Client& client, const key_value::OpenedTable& opened);
 
-  TableHandle table_;
+  Client* client_;  // for the reads that its cache may serve
+  std::shared_ptr<const key_value::OpenedTable> opened_;
   key_value::Runtime* runtime_;
-  bool is_ordered_;
 };
 
 // BucketTransaction tests and changes up to 100 keys of a bucket atomically.
@@ -220,7 +217,7 @@ class [[nodiscard]] BucketTransaction {
   Future<absl::Status> CommitAsync() const;
 
  private:
-  friend class BucketHandle;
+  friend class key_value::OpenedTable;
 
   struct Change {
     TransactionAction::Kind kind = TransactionAction::Kind::kCheck;
@@ -230,10 +227,11 @@ class [[nodiscard]] BucketTransaction {
     std::optional<ReadVersion> version;  // with a condition; empty: any value
   };
 
-  explicit BucketTransaction(BucketHandle bucket) : bucket_(std::move(bucket)) {}
+  explicit BucketTransaction(std::shared_ptr<const key_value::OpenedTable> bucket)
+      : bucket_(std::move(bucket)) {}
   BucketTransaction& Require(absl::string_view key, std::optional<ReadVersion> version);
 
-  BucketHandle bucket_;
+  std::shared_ptr<const key_value::OpenedTable> bucket_;
   std::map<std::string, Change> changes_;
   std::vector<TransactionAction> others_;
   absl::Status status_;

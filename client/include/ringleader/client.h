@@ -379,7 +379,7 @@ class LockTable;
 class TableHandle;
 class TransactionBuilder;
 namespace key_value {
-struct Handles;
+class OpenedTable;
 class Runtime;
 }  // namespace key_value
 

@@ -151,10 +151,10 @@ class LockTable {
  private:
   friend class Client;
 
-  LockTable(TableHandle table, key_value::Runtime& runtime)
-      : table_(std::move(table)), runtime_(&runtime) {}
+  LockTable(Client& client, const key_value::OpenedTable& opened);
 
-  TableHandle table_;
+  TableHandle table_;  // for scans and watches
+  std::shared_ptr<const key_value::OpenedTable> opened_;
   key_value::Runtime* runtime_;
 };
 

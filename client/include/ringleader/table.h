@@ -132,7 +132,7 @@ class TableHandle {
   }
 
  private:
-  friend struct key_value::Handles;
+  friend class BucketHandle;
 
   template <typename T>
   static Found<T> Decode(absl::StatusOr<ReadResult> read) {

@@ -43,6 +43,9 @@ struct UsedKey {
   std::optional<uint64_t> digest = {};  // of the value after the job, if that was read
 };
 
+// A pipeline's job takes no further command once its replies exceed this.
+inline constexpr size_t kPipelineRepliesBytesMax = 1 << 20;
+
 struct Job {
   // Either commands of a pipeline, of which any leading part may run, or those of one EXEC.
   std::vector<Request> requests;

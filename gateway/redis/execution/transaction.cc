@@ -187,6 +187,11 @@ void Transaction::Continue() {
   size_t steps = 0;
   for (; job_ < jobs_.size(); ++job_, command_ = 0) {
     for (Job& job = *jobs_[job_]; command_ < job.taken; ++command_) {
+      // The rest of a pipeline waits until its client has room for more replies.
+      if (!job.is_exec && job.output.size() > kPipelineRepliesBytesMax) {
+        job.taken = command_;
+        break;
+      }
       // A long transaction lets the thread's other connections run in between.
       if (steps++ > 0 && WaiterElapsed(began, engine_.clock.Now()) > kTurnMax)
         return engine_.executor.Post([self = shared_from_this()] { self->Continue(); });

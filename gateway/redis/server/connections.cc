@@ -38,6 +38,8 @@ class Connections::Connection : public std::enable_shared_from_this<Connection> 
 
   void Start();
   void Advance();
+  // Closes the connection for lack of memory.
+  void Evict();
   void Close();
   Session* session() const { return session_.get(); }
   // The connection with the highest rank is the first to be closed for memory.
@@ -52,6 +54,8 @@ class Connections::Connection : public std::enable_shared_from_this<Connection> 
   void Received(absl::string_view bytes);
   bool IsDrained() const;
   void Write();
+  // Counts large replies in the budget, which cuts the connection if they stay unread.
+  void CountUnread(size_t bytes);
 
   Connections& owner_;
   const uint64_t id_;
@@ -60,7 +64,9 @@ class Connections::Connection : public std::enable_shared_from_this<Connection> 
   std::shared_ptr<Session> session_;  // null until the first bytes show whether TLS is in use
   std::string last_words_;            // a protocol error, which follows all other replies
   size_t writing_bytes_ = 0;
-  size_t held_bytes_ = 0;  // its part of the owner's sum
+  std::optional<flow::ByteBudget::Reader> reader_;
+  size_t unread_bytes_ = 0;  // that `reader_` counts
+  size_t held_bytes_ = 0;    // its part of the owner's sum
   TimerId login_timer_ = 0;
   bool is_reading_ = false;
   bool has_input_ended_ = false;
@@ -140,7 +146,9 @@ void Connections::Connection::Advance() {
   if (is_closed_) return;
   if (session_ == nullptr) return Close();  // only Drain advances a connection that sent nothing
   if (session_->is_dropped()) return Close();
-  const size_t unsent_max = is_admitted() ? kReplyBytesMax : kStrangerBytesMax;
+  const size_t unsent_max = is_admitted()
+                                ? gateway::BufferLimit(kReplyBytesMax, kPipelineRepliesBytesMax)
+                                : kStrangerBytesMax;
   if (writing_bytes_ < unsent_max) session_->Run(unsent_max - writing_bytes_);
   // Nothing is popped for a client that is known to have left.
   if (has_input_ended_) session_->NoteDeparture();
@@ -159,7 +167,32 @@ void Connections::Connection::Advance() {
     Read();
   const size_t held = parser_.buffered_bytes() + session_->held_bytes() + writing_bytes_;
   owner_.held_bytes_ += held - std::exchange(held_bytes_, held);
+  CountUnread(writing_bytes_ + session_->output().size());
+  if (unread_bytes_ != 0) reader_->MakeRoom();
   owner_.EnforceMemoryLimit();
+}
+
+void Connections::Connection::CountUnread(size_t bytes) {
+  if (bytes < kEvictedBytesMin) bytes = 0;
+  if (bytes == unread_bytes_) return;
+  if (!reader_.has_value()) {
+    reader_.emplace(owner_.budget_, session_->client().address,
+                    [&executor = owner_.server_.engine.executor, weak = weak_from_this()] {
+                      executor.Post([weak] {
+                        const auto self = weak.lock();
+                        if (self != nullptr && !self->session_->is_spared()) self->Evict();
+                      });
+                    });
+  }
+  reader_->Set(bytes);
+  owner_.unread_bytes_ += bytes - std::exchange(unread_bytes_, bytes);
+}
+
+void Connections::Connection::Evict() {
+  if (is_closed_) return;
+  owner_.server_.counters.dropped_connections.Add();
+  owner_.server_.counters.evicted_connections.Add();
+  Close();
 }
 
 void Connections::Connection::Write() {
@@ -168,6 +201,7 @@ void Connections::Connection::Write() {
   stream_->Write(std::exchange(session_->output(), {}),
                  [self = shared_from_this()](bool is_written) {
                    self->writing_bytes_ = 0;
+                   self->CountUnread(0);
                    is_written ? self->Advance() : self->Close();
                  });
 }
@@ -178,6 +212,7 @@ void Connections::Connection::Close() {
   stream_->Close();
   if (session_ != nullptr) session_->Quit();
   owner_.server_.engine.executor.Cancel(login_timer_);
+  CountUnread(0);
   owner_.held_bytes_ -= held_bytes_;
   owner_.PublishHeldBytes();
   owner_.connections_.erase(id_);
@@ -233,6 +268,8 @@ void Connections::Visit(uint64_t caller, const ClientVisitor& visit) {
 
 // Small changes stay unpublished, so that the threads do not write one cache line for each command.
 void Connections::PublishHeldBytes() {
+  const size_t work = (held_bytes_ - unread_bytes_) / kPublishedBytesStep * kPublishedBytesStep;
+  work_.Set(work);
   const int64_t change = static_cast<int64_t>(held_bytes_) - static_cast<int64_t>(published_bytes_);
   if (std::cmp_less(std::abs(change), kPublishedBytesStep)) return;
   server_.counters.held_bytes += change;
@@ -252,9 +289,7 @@ void Connections::EnforceMemoryLimit() {
         connections_.begin(), connections_.end(), [](const auto& a, const auto& b) {
           return a.second->eviction_rank() < b.second->eviction_rank();
         });
-    server_.counters.dropped_connections.Add();
-    server_.counters.evicted_connections.Add();
-    largest->second->Close();
+    largest->second->Evict();
   }
 }
 

@@ -13,7 +13,9 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <utility>
 
+#include "common/flow/byte_budget.h"
 #include "gateway/redis/io/event_loop.h"
 #include "gateway/redis/server/client_state.h"
 
@@ -22,7 +24,8 @@ namespace ringleader::redis {
 class Connections {
  public:
   // `threads` is the number of threads that serve connections.
-  Connections(Server& server, size_t threads) : server_(server), threads_(threads) {}
+  Connections(Server& server, size_t threads, std::shared_ptr<flow::ByteBudget> budget)
+      : server_(server), threads_(threads), budget_(std::move(budget)) {}
 
   void Add(std::shared_ptr<Stream> stream);
   // Closes each connection once it has answered its requests. After two seconds, it reads no more.
@@ -43,7 +46,10 @@ class Connections {
 
   Server& server_;
   const size_t threads_;
+  const std::shared_ptr<flow::ByteBudget> budget_;
   std::map<uint64_t, std::shared_ptr<Connection>> connections_;  // by id
+  flow::ByteBudget::Charge work_{budget_, flow::ByteBudget::Use::kWork};
+  size_t unread_bytes_ = 0;  // the part of `held_bytes_` that is not in `work_`
   size_t held_bytes_ = 0;
   size_t published_bytes_ = 0;  // this thread's part of ServerCounters::held_bytes
   bool is_draining_ = false;

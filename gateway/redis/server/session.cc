@@ -321,7 +321,8 @@ void Session::SubmitPipeline(Request first) {
   if (blocks) job.has_left = has_left_;
   const bool is_exception = (is_muted_ && client_.reply_mode == ReplyMode::kOn) ||
                             (is_tracking() && tracked_->is_excepted());
-  const size_t count_max = blocks || is_exception ? 1 : kPipelineRequestsMax;
+  const size_t count_max =
+      blocks || is_exception ? 1 : std::min(kPipelineRequestsMax, fitting_requests_);
   while (!pending_.empty() && job.requests.size() < count_max) {
     const Command* const command = ResolveCommand(pending_.front()).value_or(nullptr);
     bytes += BytesOf(pending_.front());
@@ -375,6 +376,7 @@ void Session::JobEnded(Job& job) {
     return Block(*std::move(job.wait));
   }
   if (!job.wait.has_value()) replies() += job.output;
+  fitting_requests_ = 1 + kPipelineRepliesBytesMax * job.taken / (job.output.size() + 1);
   for (; job.requests.size() > job.taken; job.requests.pop_back())
     GiveBack(std::move(job.requests.back().arguments));
   if (is_tracking()) {

@@ -134,6 +134,7 @@ class Session : public std::enable_shared_from_this<Session> {
   bool has_missed_ = false;  // the previous command was a read that the cache could not answer
   Instant began_;            // of the commands whose latency has not been recorded
   Duration queueing_{0};     // of their last request to a node
+  size_t fitting_requests_ = SIZE_MAX;  // in one job, if their replies are like the last ones
   size_t pending_bytes_ = 0;
   size_t running_bytes_ = 0;
   size_t watched_bytes_ = 0;

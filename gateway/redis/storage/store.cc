@@ -119,21 +119,20 @@ absl::StatusOr<Slot> Store::SlotOf(const Key& key, const Response& response, boo
 }
 
 void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest request, Answered done,
-                    std::optional<flow::Callers> writers) {
+                    flow::Callers writers) {
   request.set_timeout_ms(timeout_ms_);
-  databases_.WhenReady(databases, [this, &worker, request = std::move(request),
-                                   writers = std::move(writers),
-                                   done = std::move(done)](const absl::Status& ready) mutable {
-    if (!ready.ok()) return done(ready);
-    auto take = [this, sent = clock_.Now(), done = std::move(done)](Response response) mutable {
-      executor_.Post(
-          [this, sent, response = std::move(response), done = std::move(done)]() mutable {
-            Finish(std::move(response), sent, std::move(done));
-          });
-    };
-    writers.has_value() ? worker.WriteFor(*std::move(writers), std::move(request), std::move(take))
-                        : worker.Execute(std::move(request), std::move(take));
-  });
+  databases_.WhenReady(
+      databases, [this, &worker, request = std::move(request), writers = std::move(writers),
+                  done = std::move(done)](const absl::Status& ready) mutable {
+        if (!ready.ok()) return done(ready);
+        auto take = [this, sent = clock_.Now(), done = std::move(done)](Response response) mutable {
+          executor_.Post(
+              [this, sent, response = std::move(response), done = std::move(done)]() mutable {
+                Finish(std::move(response), sent, std::move(done));
+              });
+        };
+        worker.ExecuteFor(std::move(writers), std::move(request), std::move(take));
+      });
 }
 
 void Store::Finish(Response response, const Instant& sent, Answered done) {

@@ -167,7 +167,7 @@ class Store {
 
   // Creates the tables whose bits are set in `databases` first.
   void Execute(gateway::Worker& worker, uint32_t databases, data::v1::Request request,
-               Answered done, std::optional<flow::Callers> writers = std::nullopt);
+               Answered done, flow::Callers writers = {});
   void Finish(data::v1::Response response, const Instant& sent, Answered done);
   void Send(uint32_t databases, data::v1::Request request, Done done, flow::Callers callers = {});
   void ContinueScan(data::v1::Request request, Page page, Callback<Page> done);

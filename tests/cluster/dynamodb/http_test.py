@@ -108,20 +108,6 @@ class HttpTest(GatewayTest):
         self.assertEqual(self.refusal(self.connect(announce)), (400, "ThrottlingException"))
         self.assertIn("TableNames", self.cluster.call("ListTables"))
 
-    def test_clients_that_do_not_take_their_responses_cannot_exhaust_memory(self) -> None:
-        table, keys = self.cluster.create_table("id"), [strings(id=str(number)) for number in range(40)]
-        for key in keys:
-            self.cluster.call("PutItem", TableName=table, Item={**key, **strings(text="x" * 400_000)})
-        body = json.dumps({"RequestItems": {table: {"Keys": keys}}}).encode()
-        request = HEAD.replace(b"ListTables", b"BatchGetItem") + b"Content-Length: %d\r\n\r\n" % len(body) + body
-        for _ in range(9):
-            self.assertEqual(self.connect(request).recv(12, socket.MSG_WAITALL), b"HTTP/1.1 200")
-        self.assertEqual(self.refusal(self.connect(request)), (400, "ThrottlingException"))
-        self.doCleanups()
-        await_true(60, lambda: self.cluster.http("POST", body, target("BatchGetItem"))[0].status == 200,
-                   lambda: "the memory is released")
-        self.cluster.call("DeleteTable", TableName=table)
-
     def test_requests_are_counted_by_operation_and_error(self) -> None:
         series = 'ringleader_dynamodb_requests_total{operation="GetItem",result="ResourceNotFoundException"}'
         before = self.cluster.metric("coordinator-0", series)

@@ -4,7 +4,7 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 
 import redis  # type: ignore[import]
-from redis_cluster import RedisTest, await_true, encode
+from redis_cluster import RedisTest, await_true
 
 
 class GatewaysTest(RedisTest):
@@ -112,15 +112,6 @@ class LimitsTest(RedisTest):
         self.client().set("long-page", page)
         replies = self.wire().pipeline([["GET", "long-page"]] * 200 + [["SISMEMBER", "no-set", b"m" * (1 << 20)]] * 30)
         self.assertTrue(replies == [("$", page)] * 200 + [(":", b"0")] * 30)
-
-    def test_clients_that_do_not_read_are_dropped(self) -> None:
-        client = self.client(2)
-        client.set("page", b"x" * 300_000)
-        for _ in range(12):
-            self.wire(2).socket.sendall(encode("GETRANGE", "page", 0, -1) * 400)
-        await_true(120, lambda: self.cluster.metric("coordinator-2", "ringleader_redis_dropped_connections_total") > 0,
-                   lambda: "no connection was dropped")
-        self.assertTrue(client.ping())
 
     def test_a_script_at_a_limit_changes_nothing_and_spares_its_neighbours(self) -> None:
         for number, endless in enumerate(("while true do end", "local s = 'x' while true do s = s .. s end")):

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
-#include "client/key_value_runtime.h"
+#include "client/key_value/key_value_runtime.h"
 #include "common/base/status.h"
 #include "common/net/coordinator_calls.h"
 #include "ringleader/coordinator/v1/cache_clients.pb.h"

@@ -1,15 +1,23 @@
 // Protects a gateway's admission. The modelled cluster serves requests in the order of their start.
-#include "gateway/dynamodb/request_admission.h"
+#include "gateway/calls/request_admission.h"
 
 #include <gtest/gtest.h>
 
+#include "gateway/dynamodb/request_guesses.h"
 #include "tests/simulation/env/simulation.h"
 
-namespace ringleader::dynamodb {
+namespace ringleader::gateway {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+
+uint8_t GuessQueryForm(absl::string_view body) {
+  return dynamodb::GuessArrival("Query", body).form;
+}
+std::string GuessTableName(absl::string_view body) {
+  return dynamodb::GuessArrival("", body).table;
+}
 
 class RequestAdmissionTest : public testing::Test {
  protected:
@@ -48,7 +56,9 @@ class RequestAdmissionTest : public testing::Test {
             admission_.Leave(*ticket, /*has_succeeded=*/true, load.response_bytes, load.disk_wait);
           });
     };
-    admission_.Enter({load.operation, load.table, 1000, load.socket_wait, has_left, load.form},
+    const bool is_scan = load.operation == "Scan";
+    admission_.Enter({load.operation, load.table, 1000, load.socket_wait, has_left, load.form,
+                      is_scan, is_scan || load.operation == "Query"},
                      start);
   }
   void Offer(Load& load, int rate, int span_s) {
@@ -59,7 +69,11 @@ class RequestAdmissionTest : public testing::Test {
   simulation::Simulation simulation_{1};
   simulation::SimulatedClock clock_{simulation_, 1};
   std::string overloaded_by_;
-  RequestAdmission admission_{clock_, kBytesMax, [this](auto& table) { overloaded_by_ = table; }};
+  flow::ByteBudget budget_{8 * kBytesMax, clock_};
+  RequestAdmission admission_{
+      clock_, kBytesMax, budget_,
+      [this](Duration delay, Task task) { simulation_.At(delay, std::move(task)); },
+      [this](auto& table) { overloaded_by_ = table; }};
   std::map<uint8_t, Duration> busy_until_;  // an applier also has a queue for each form
   uint64_t running_ = 0;
   uint64_t running_max_ = 0;
@@ -90,6 +104,43 @@ TEST_F(RequestAdmissionTest, ADeadLeaderThrottlesNothing) {
   simulation_.RunFor(seconds(9));
   EXPECT_EQ(load.in_time + load.late, 15'000);
   EXPECT_EQ(overloaded_by_, "");
+}
+
+TEST_F(RequestAdmissionTest, ARequestBehindStuckOnesStartsWithoutFurtherArrivals) {
+  Load stuck{.timeout = seconds(10), .stuck_percent = 100};
+  Load healthy{.timeout = seconds(10)};
+  for (int i = 0; i < 250; ++i) Send(stuck);
+  Send(healthy);
+  simulation_.RunFor(seconds(1));
+  EXPECT_EQ(healthy.in_time, 1);
+  EXPECT_EQ(stuck.in_time, 0);
+}
+
+TEST_F(RequestAdmissionTest, StuckRequestsBeyondTheLargestWindowAreSetAside) {
+  Load first{"Scan", "busy", milliseconds(1), 8 << 20, seconds(60)};
+  for (int i = 0; i < 20; ++i) Send(first);
+  simulation_.RunFor(seconds(1));
+  Load stuck{.operation = "Scan", .timeout = seconds(60), .disk_wait = seconds(10)};
+  Load healthy{.operation = "Scan", .timeout = seconds(60)};
+  for (int i = 0; i < 6; ++i) Send(stuck);
+  Send(healthy);
+  simulation_.RunFor(seconds(5));
+  EXPECT_EQ(healthy.in_time, 1);
+  EXPECT_EQ(stuck.in_time, 0);
+  simulation_.RunFor(seconds(20));
+  EXPECT_EQ(stuck.in_time, 6);
+  EXPECT_EQ(budget_.held(), 0U);
+}
+
+TEST_F(RequestAdmissionTest, WaitingRequestsHaveBoundedMemoryAndReturnIt) {
+  Load scans{"Scan", "busy", milliseconds(1), 2, seconds(60)};
+  for (int i = 0; i < 10'000; ++i) Send(scans);
+  EXPECT_GT(scans.throttled, 4000);
+  EXPECT_GT(budget_.held(), kBytesMax);
+  EXPECT_LT(budget_.held(), 2 * kBytesMax);
+  simulation_.RunFor(seconds(20));
+  EXPECT_EQ(scans.in_time + scans.throttled, 10'000);
+  EXPECT_EQ(budget_.held(), 0U);
 }
 
 TEST_F(RequestAdmissionTest, ASlowDiskThrottlesNothing) {
@@ -153,4 +204,4 @@ TEST(GuessTableNameTest, FindsTheFirstTableAndSurvivesAnyText) {
 }
 
 }  // namespace
-}  // namespace ringleader::dynamodb
+}  // namespace ringleader::gateway

@@ -7,7 +7,6 @@
 #include "dynamodb/request/expressions.h"
 #include "dynamodb/request/wording.h"
 #include "gateway/dynamodb/operations/items/batch.h"
-#include "gateway/workers/buffer_limits.h"
 #include "model/item_codec.h"
 #include "model/json.h"
 
@@ -16,8 +15,6 @@ namespace {
 
 constexpr size_t kBatchKeysMax = 100;
 constexpr size_t kBatchResponseBytesMax = 16 << 20;
-// Beyond this, a batch returns the items that it has and leaves the other keys unprocessed.
-constexpr size_t kAllBatchesBytesMax = 64 << 20;
 
 // Writes the options of one table again, so that UnprocessedKeys can be sent as the next request.
 void WriteReadOptions(const Field& table, JsonWriter& json) {
@@ -42,10 +39,9 @@ class GetBatch : public Batch {
   // `projections` is by table.
   GetBatch(const CallPtr& call, std::vector<RequestExpressions> projections)
       : Batch(call),
-        all_bytes_(call->backend.batch_bytes()),
+        backend_(call->backend),
         projections_(std::move(projections)),
         items_(projections_.size()) {}
-  ~GetBatch() override { all_bytes_ -= response_bytes_; }
 
  private:
   absl::Status AddEntries(size_t table, const client::MapTable& found) override {
@@ -69,12 +65,12 @@ class GetBatch : public Batch {
       if (const auto& projection = projections_[entry.table].projection)
         item = projection->Apply(item);
       const size_t bytes = model::ItemBytes(item);
-      is_full_ |= response_bytes_ + bytes > kBatchResponseBytesMax ||
-                  (response_bytes_ != 0 &&
-                   all_bytes_ > gateway::BufferLimit(kAllBatchesBytesMax, 16 << 20));
+      // An item is held as JSON, and again in the response. Without room for it, the batch returns
+      // the items that it has.
+      is_full_ = is_full_ || response_bytes_ + bytes > kBatchResponseBytesMax ||
+                 (response_bytes_ != 0 && !backend_.Hold(2 * bytes));
       if (is_full_) return absl::OkStatus();
       response_bytes_ += bytes;
-      all_bytes_ += bytes;
       model::AppendJson(item, &items_[entry.table].emplace_back());
     }
     capacity(entry.table).table +=
@@ -104,7 +100,7 @@ class GetBatch : public Batch {
     json.End();
   }
 
-  std::atomic<uint64_t>& all_bytes_;
+  Backend& backend_;
   const std::vector<RequestExpressions> projections_;
   std::vector<std::vector<std::string>> items_;  // as JSON, by table
   size_t response_bytes_ = 0;

@@ -1,8 +1,8 @@
 // PrefixState holds the keys of a watched prefix. The keys of a read are staged and then committed
 // together, so the values are always one state of the bucket. The cost of a commit follows the
 // staged keys. Thread-compatible.
-#ifndef RINGLEADER_CLIENT_PREFIX_STATE_H_
-#define RINGLEADER_CLIENT_PREFIX_STATE_H_
+#ifndef RINGLEADER_CLIENT_KEY_VALUE_PREFIX_STATE_H_
+#define RINGLEADER_CLIENT_KEY_VALUE_PREFIX_STATE_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -66,4 +66,4 @@ class PrefixState {
 
 }  // namespace ringleader::key_value
 
-#endif  // RINGLEADER_CLIENT_PREFIX_STATE_H_
+#endif  // RINGLEADER_CLIENT_KEY_VALUE_PREFIX_STATE_H_

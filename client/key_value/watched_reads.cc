@@ -1,4 +1,4 @@
-#include "client/watched_reads.h"
+#include "client/key_value/watched_reads.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-#include "client/key_value_runtime.h"
+#include "client/key_value/key_value_runtime.h"
 
 #include <utility>
 

@@ -5,8 +5,8 @@
 // messages have agreed on it, which the backlog of a paused process cannot do.
 //
 // Threads: one thread calls Take, and any may read.
-#ifndef RINGLEADER_CLIENT_CLUSTER_CLOCK_H_
-#define RINGLEADER_CLIENT_CLUSTER_CLOCK_H_
+#ifndef RINGLEADER_CLIENT_KEY_VALUE_CLUSTER_CLOCK_H_
+#define RINGLEADER_CLIENT_KEY_VALUE_CLUSTER_CLOCK_H_
 
 #include <atomic>
 #include <cstdint>
@@ -44,4 +44,4 @@ class ClusterClock final : public Clock {
 
 }  // namespace ringleader::key_value
 
-#endif  // RINGLEADER_CLIENT_CLUSTER_CLOCK_H_
+#endif  // RINGLEADER_CLIENT_KEY_VALUE_CLUSTER_CLOCK_H_

@@ -1,4 +1,4 @@
-#include "client/prefix_state.h"
+#include "client/key_value/prefix_state.h"
 
 namespace ringleader::key_value {
 

@@ -1,21 +1,22 @@
-#include "gateway/dynamodb/request_admission.h"
+#include "gateway/calls/request_admission.h"
 
 #include <algorithm>
-#include <cstring>
 
-#include "absl/strings/match.h"
-#include "absl/strings/str_split.h"
-#include "client/protocol/request_kind.h"
 #include "common/base/check.h"
 
-namespace ringleader::dynamodb {
+namespace ringleader::gateway {
 namespace {
 
-constexpr size_t kGuessedNameBytesMax = 1024;
+// A longer name is that of no table, and must not stay in memory with an idle flow.
+constexpr size_t kFlowNameBytesMax = 1024;
 constexpr size_t kIdleFlowsMax = 1024;
 // The state of a running request, besides its body and its response.
 constexpr uint64_t kRequestOverheadBytes = 4 << 10;
 constexpr uint64_t kFirstPageBytes = 64 << 10;
+// A full budget still takes requests of this size, one for each flow.
+constexpr uint64_t kSmallBodyBytesMax = 64 << 10;
+constexpr Duration kStallMin = std::chrono::milliseconds(500);
+constexpr Duration kReviewPause = std::chrono::milliseconds(100);
 
 // Faster answers are from the cache, and would hide a queue.
 constexpr Duration kCachedAnswerMax = std::chrono::microseconds(200);
@@ -37,65 +38,17 @@ constexpr int kLatePeriodsMin = 2;
 // Late requests start in runs, which make larger batches than single ones between refusals.
 constexpr uint64_t kLateRunArrivals = 512;
 
-// Returns the string that follows the first `member` and some of the `separators`.
-absl::string_view StringAfter(absl::string_view body, absl::string_view member,
-                              absl::string_view separators) {
-  const void* const found = memmem(body.data(), body.size(), member.data(), member.size());
-  if (found == nullptr) return "";
-  body = body.substr(
-      static_cast<size_t>(static_cast<const char*>(found) - body.data()) + member.size(),
-      kGuessedNameBytesMax);
-  const size_t quote = body.find_first_not_of(separators);
-  if (quote == absl::string_view::npos || body[quote] != '"') return "";
-  body.remove_prefix(quote + 1);
-  return body.substr(0, body.find('"'));
-}
-
-// Returns the word that follows FROM, INTO or UPDATE in the first PartiQL statement.
-absl::string_view TableOfStatement(absl::string_view body) {
-  const size_t start = body.find(R"("Statement")");
-  if (start == absl::string_view::npos) return "";
-  bool follows = false;
-  for (const absl::string_view word :
-       absl::StrSplit(body.substr(start, kGuessedNameBytesMax), absl::ByAnyChar(R"( "\)"),
-                      absl::SkipEmpty())) {
-    if (follows) return word;
-    // A keyword may follow the letter of an escaped line break.
-    for (const char* keyword : {"from", "into", "update"})
-      follows |= absl::EndsWithIgnoreCase(word, keyword) && word.size() <= strlen(keyword) + 1;
-  }
-  return "";
-}
-
 }  // namespace
 
-absl::string_view GuessTableName(absl::string_view body) {
-  absl::string_view table = StringAfter(body, R"("TableName")", ": \t\r\n");
-  if (table.empty()) table = StringAfter(body, R"("RequestItems")", ":{ \t\r\n");
-  return table.empty() ? TableOfStatement(body) : table;
-}
-
-// A limit is a number, so only its presence counts.
-uint8_t GuessQueryForm(absl::string_view body) {
-  const auto text = [body](const char* member) { return StringAfter(body, member, ": \t\r\n"); };
-  return client::FormOfQuery(absl::StrContains(body, R"("Limit")"), text(R"("IndexName")"),
-                             text(R"("KeyConditionExpression")"), text(R"("FilterExpression")"));
-}
-
-RequestAdmission::Flow& RequestAdmission::FlowOf(Arrival& arrival, const Instant& now) {
+RequestAdmission::Flow& RequestAdmission::FlowOf(const Arrival& arrival, const Instant& now) {
   if (flows_.size() >= flows_kept_ + kIdleFlowsMax) {
-    std::erase_if(flows_, [](const auto& each) { return each.second.window.running() == 0; });
+    std::erase_if(flows_, [](const auto& each) { return each.second.tickets == 0; });
     flows_kept_ = flows_.size();
   }
-  const absl::string_view operation = arrival.operation;
-  std::tuple key(operation, std::move(arrival.table), arrival.form);
+  std::tuple key(arrival.operation, arrival.table.substr(0, kFlowNameBytesMax), arrival.form);
   if (const auto found = flows_.find(key); found != flows_.end()) return found->second;
-  const bool has_pages = operation == "Scan" || operation == "Query" ||
-                         operation == "BatchGetItem" || operation == "GetRecords";
   Flow added{.table = std::get<std::string>(key),
-             .is_patient = operation == "Scan" || operation == "GetRecords" ||
-                           absl::StartsWith(operation, "Batch"),
-             .response_bytes = has_pages ? kFirstPageBytes : 0,
+             .response_bytes = arrival.has_pages ? kFirstPageBytes : 0,
              .window = flow::Window(bytes_max_ / 2, now),
              .waiting = flow::StandingQueue<Waiting>(kAdmissionRule)};
   return flows_.emplace(std::move(key), std::move(added)).first->second;
@@ -103,7 +56,9 @@ RequestAdmission::Flow& RequestAdmission::FlowOf(Arrival& arrival, const Instant
 
 bool RequestAdmission::Throttles(Flow& flow, const Arrival& arrival, const Instant& now) {
   if (arrival.socket_wait > kLateSocketWait / 2) ++flow.late_arrivals;
-  if (flow.is_patient) return false;
+  if (waiting_bytes_ >= bytes_max_ && !flow.waiting.empty()) return true;
+  if (arrival.body_bytes > kSmallBodyBytesMax && budget_.IsFull()) return true;
+  if (arrival.is_patient) return false;
   // Refusals alone can keep the sockets full, so a share of the late requests still starts. It
   // halves when their wait doubles.
   if (flow.late_periods >= kLatePeriodsMin &&
@@ -114,18 +69,30 @@ bool RequestAdmission::Throttles(Flow& flow, const Arrival& arrival, const Insta
 }
 
 bool RequestAdmission::HasRoom(const Flow& flow) const {
-  return running_bytes_ >= bytes_max_ ? flow.window.running() == 0 : flow.window.HasRoom();
+  return running_bytes_ >= bytes_max_ || budget_.IsFull() ? flow.window.running() == 0
+                                                          : flow.window.HasRoom();
 }
 
 RequestAdmission::Ticket RequestAdmission::Take(Flow& flow, uint64_t body_bytes,
                                                 const Instant& now) {
-  const uint64_t bytes = kRequestOverheadBytes + body_bytes + flow.response_bytes;
+  const uint64_t request_bytes = kRequestOverheadBytes + body_bytes;
+  const uint64_t bytes = request_bytes + flow.response_bytes;
   flow.window.Take(bytes);
   running_bytes_ += bytes;
-  return {&flow, bytes, now};
+  budget_.Add(flow::ByteBudget::Use::kWork, static_cast<int64_t>(bytes));
+  flow.request_bytes += request_bytes;
+  ++flow.tickets;
+  flow.moved = now;
+  return {&flow, bytes, request_bytes, flow.round, now};
 }
 
-void RequestAdmission::Enter(Arrival arrival, Start start) {
+void RequestAdmission::CountWaiting(uint64_t body_bytes, int64_t requests) {
+  const int64_t bytes = requests * static_cast<int64_t>(kRequestOverheadBytes + body_bytes);
+  waiting_bytes_ += static_cast<uint64_t>(bytes);
+  budget_.Add(flow::ByteBudget::Use::kWork, bytes);
+}
+
+void RequestAdmission::Enter(const Arrival& arrival, Start start) {
   if (flow::HasLeft(arrival.has_left) && arrival.socket_wait > flow::kCallerPatienceMin)
     return start(std::nullopt, /*has_waited=*/false);
   std::optional<Ticket> ticket;
@@ -135,7 +102,7 @@ void RequestAdmission::Enter(Arrival arrival, Start start) {
     MutexLock lock(mutex_);
     Flow& flow = FlowOf(arrival, now);
     Adapt(flow, now);
-    decisions = Advance(flow, now);
+    Advance(flow, now, decisions);
     if (Throttles(flow, arrival, now)) {
       flow.is_overloaded = true;
     } else if (flow.waiting.empty() && HasRoom(flow)) {
@@ -143,7 +110,10 @@ void RequestAdmission::Enter(Arrival arrival, Start start) {
     } else {
       CHECK_GT(flow.window.running(), 0U);
       flow.waiting.Push({arrival.body_bytes, std::exchange(start, nullptr)}, now,
-                        {now, kAdmissionWaitMax, std::move(arrival.has_left)}, flow.is_patient);
+                        {now, std::min(kAdmissionWaitMax, arrival.timeout), arrival.has_left},
+                        arrival.is_patient);
+      CountWaiting(arrival.body_bytes, 1);
+      ReviewSoon();
     }
   }
   for (auto& [earlier, next] : decisions) earlier(next, /*has_waited=*/true);
@@ -159,12 +129,23 @@ void RequestAdmission::Leave(const Ticket& ticket, bool has_succeeded, uint64_t 
   Decisions decisions;
   {
     MutexLock lock(mutex_);
+    if (is_closed_) return;
     Flow& flow = *ticket.flow;
-    flow.window.Return(ticket.bytes, queueing);
-    running_bytes_ -= ticket.bytes;
-    if (has_succeeded) flow.response_bytes = (3 * flow.response_bytes + response_bytes) / 4;
+    --flow.tickets;
+    const bool is_aside = ticket.round != flow.round;
+    const uint64_t bytes = is_aside ? ticket.request_bytes : ticket.bytes;
+    (is_aside ? aside_bytes_ : running_bytes_) -= bytes;
+    budget_.Add(flow::ByteBudget::Use::kWork, -static_cast<int64_t>(bytes));
+    if (!is_aside) {
+      flow.window.Return(bytes, queueing);
+      flow.request_bytes -= ticket.request_bytes;
+      flow.moved = now;
+    }
+    // A request may have failed because its response was too large to hold.
+    if (has_succeeded || response_bytes > flow.response_bytes)
+      flow.response_bytes = (3 * flow.response_bytes + response_bytes) / 4;
     Adapt(flow, now);
-    decisions = Advance(flow, now);
+    Advance(flow, now, decisions);
   }
   for (auto& [start, next] : decisions) start(next, /*has_waited=*/true);
 }
@@ -182,19 +163,67 @@ void RequestAdmission::Adapt(Flow& flow, const Instant& now) const {
     on_overload_(flow.table);
 }
 
-RequestAdmission::Decisions RequestAdmission::Advance(Flow& flow, const Instant& now) {
-  Decisions decisions;
+void RequestAdmission::Advance(Flow& flow, const Instant& now, Decisions& decisions) {
   flow.is_overloaded |=
       flow.waiting.IsStanding(now) && flow.waiting.OldestWait(now) > kAdmissionRule.wait_max;
   while (!flow.waiting.empty()) {
-    flow.waiting.Shed(now, [&decisions](Waiting refused, flow::Refusal /*cause*/) {
-      decisions.emplace_back(std::move(refused.start), std::nullopt);
+    std::vector<Waiting> shed;
+    flow.waiting.Shed(now, [&shed](Waiting refused, flow::Refusal /*cause*/) {
+      shed.push_back(std::move(refused));
     });
+    for (Waiting& refused : shed) {
+      CountWaiting(refused.body_bytes, -1);
+      decisions.emplace_back(std::move(refused.start), std::nullopt);
+    }
     if (flow.waiting.empty() || !HasRoom(flow)) break;
     Waiting next = flow.waiting.PopNext(now);
+    CountWaiting(next.body_bytes, -1);
     decisions.emplace_back(std::move(next.start), Take(flow, next.body_bytes, now));
   }
-  return decisions;
 }
 
-}  // namespace ringleader::dynamodb
+void RequestAdmission::SetAside(Flow& flow) {
+  if (aside_bytes_ + flow.request_bytes > 2 * bytes_max_) return;
+  const uint64_t bytes = flow.window.running_bytes();
+  running_bytes_ -= bytes;
+  aside_bytes_ += flow.request_bytes;
+  budget_.Add(flow::ByteBudget::Use::kWork, static_cast<int64_t>(flow.request_bytes - bytes));
+  flow.window.Forget();
+  flow.request_bytes = 0;
+  ++flow.round;
+}
+
+void RequestAdmission::ReviewSoon() {
+  if (waiting_bytes_ != 0 && !std::exchange(awaits_review_, true))
+    post_after_(kReviewPause, [this] { Review(); });
+}
+
+// If all running requests of a flow wait for a dead partition, none ends. The waiting ones must
+// start all the same, because they may be for other partitions.
+void RequestAdmission::Review() {
+  const Instant now = clock_.Now();
+  Decisions decisions;
+  {
+    MutexLock lock(mutex_);
+    awaits_review_ = false;
+    for (auto& [key, flow] : flows_) {
+      if (flow.waiting.empty()) continue;
+      if (WaiterElapsed(flow.moved, now) >= kStallMin) SetAside(flow);
+      Adapt(flow, now);
+      Advance(flow, now, decisions);
+    }
+    ReviewSoon();
+  }
+  for (auto& [start, next] : decisions) start(next, /*has_waited=*/true);
+}
+
+void RequestAdmission::Close() {
+  std::vector<Waiting> dropped;  // destroyed without the lock
+  MutexLock lock(mutex_);
+  is_closed_ = true;
+  for (auto& [key, flow] : flows_) {
+    while (!flow.waiting.empty()) dropped.push_back(flow.waiting.PopOldest());
+  }
+}
+
+}  // namespace ringleader::gateway

@@ -1,4 +1,4 @@
-#include "client/cluster_clock.h"
+#include "client/key_value/cluster_clock.h"
 
 #include <algorithm>
 

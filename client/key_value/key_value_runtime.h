@@ -8,8 +8,8 @@
 // Invariants
 //   1. A task that Post has accepted runs before the connection closes.
 //   2. The connection stays open while a result of KeepOpen exists, for up to kCleanUpMax.
-#ifndef RINGLEADER_CLIENT_KEY_VALUE_RUNTIME_H_
-#define RINGLEADER_CLIENT_KEY_VALUE_RUNTIME_H_
+#ifndef RINGLEADER_CLIENT_KEY_VALUE_KEY_VALUE_RUNTIME_H_
+#define RINGLEADER_CLIENT_KEY_VALUE_KEY_VALUE_RUNTIME_H_
 
 #include <atomic>
 #include <cstdint>
@@ -19,9 +19,8 @@
 #include <utility>
 
 #include "client/await.h"
-#include "client/cluster_clock.h"
-#include "client/request_client.h"
-#include "client/watched_reads.h"
+#include "client/key_value/cluster_clock.h"
+#include "client/key_value/watched_reads.h"
 #include "common/base/check.h"
 #include "common/base/fork_mark.h"
 #include "common/base/status.h"
@@ -126,4 +125,4 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
 
 }  // namespace ringleader::key_value
 
-#endif  // RINGLEADER_CLIENT_KEY_VALUE_RUNTIME_H_
+#endif  // RINGLEADER_CLIENT_KEY_VALUE_KEY_VALUE_RUNTIME_H_

@@ -1,4 +1,4 @@
-#include "client/bucket_format.h"
+#include "client/key_value/bucket_format.h"
 
 #include <utility>
 

@@ -16,8 +16,8 @@
 // fit fails, and tries again.
 //
 // Threads: the connection's executor.
-#ifndef RINGLEADER_CLIENT_WATCHED_READS_H_
-#define RINGLEADER_CLIENT_WATCHED_READS_H_
+#ifndef RINGLEADER_CLIENT_KEY_VALUE_WATCHED_READS_H_
+#define RINGLEADER_CLIENT_KEY_VALUE_WATCHED_READS_H_
 
 #include <map>
 #include <memory>
@@ -27,7 +27,7 @@
 
 #include "client/cache/cached_reads.h"
 #include "client/cache/lease_watcher.h"
-#include "client/prefix_state.h"
+#include "client/key_value/prefix_state.h"
 #include "common/flow/byte_budget.h"
 #include "ringleader/watch.h"
 
@@ -141,4 +141,4 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
 
 }  // namespace ringleader::key_value
 
-#endif  // RINGLEADER_CLIENT_WATCHED_READS_H_
+#endif  // RINGLEADER_CLIENT_KEY_VALUE_WATCHED_READS_H_

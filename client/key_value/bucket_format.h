@@ -8,8 +8,8 @@
 //   expires  N        the expiry attribute; missing if the lifetime is unlimited
 //
 // A kept key has a further attribute (model/kept_key.h).
-#ifndef RINGLEADER_CLIENT_BUCKET_FORMAT_H_
-#define RINGLEADER_CLIENT_BUCKET_FORMAT_H_
+#ifndef RINGLEADER_CLIENT_KEY_VALUE_BUCKET_FORMAT_H_
+#define RINGLEADER_CLIENT_KEY_VALUE_BUCKET_FORMAT_H_
 
 #include <string>
 
@@ -27,4 +27,4 @@ std::string TakeBucketValue(Item& item);
 
 }  // namespace ringleader::key_value
 
-#endif  // RINGLEADER_CLIENT_BUCKET_FORMAT_H_
+#endif  // RINGLEADER_CLIENT_KEY_VALUE_BUCKET_FORMAT_H_

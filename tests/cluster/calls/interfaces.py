@@ -1,0 +1,320 @@
+"""One adapter for each interface of a gateway. rules_test.py runs every rule against each of them.
+
+An adapter starts calls, and does not wait for them. Each table is a hashed bucket, and Redis has a database in its
+place. A new interface adds a class to INTERFACES. Its `exempt` gives the reason for each rule that cannot hold.
+"""
+
+import contextlib
+import http.client
+import itertools
+import json
+import select
+import socket
+import ssl
+import struct
+from pathlib import Path
+
+import botocore.auth
+import botocore.awsrequest
+import botocore.credentials
+import grpc
+
+from redis_cluster import Wire, encode
+from rude_client import field, numbers_of, varint
+
+WAIT_S = 120
+NO_DEADLINE = "The protocol carries no deadline. A caller that gives up closes its connection."
+
+
+class SocketCall:
+    """A call on a connection of its own. `read` returns its outcome and its response."""
+
+    def __init__(self, connection, request, read):
+        self.connection, self.read = connection, read
+        # A server may refuse a request, and close the connection, before it has all of it.
+        with contextlib.suppress(ConnectionError):
+            connection.sendall(request)
+
+    def is_answered(self):
+        poll = select.poll()
+        poll.register(self.connection, select.POLLIN)
+        return bool(poll.poll(0))
+
+    def result(self):
+        with self.connection:
+            try:
+                return self.read()
+            except (ConnectionError, EOFError, http.client.HTTPException):
+                return "closed", b""
+
+    def leave(self):
+        self.connection.close()
+
+
+class GrpcCall:
+    def __init__(self, future, judge):
+        self.future, self.judge = future, judge
+        self.is_answered, self.leave = future.done, future.cancel
+
+    def result(self):
+        if self.future.exception() is None:
+            return self.judge(self.future.result()), self.future.result()
+        outcomes = {"PERMISSION_DENIED": "denied", "RESOURCE_EXHAUSTED": "throttled"}
+        return outcomes.get(self.future.code().name, "failed"), self.future.details().encode()
+
+
+class Interface:
+    """An outcome is "ok", "denied", "throttled", "closed" or "failed"."""
+
+    exempt = {}
+    oversized_bytes = 6_000_000
+
+    def __init__(self, gateway, keys=None):
+        self.gateway, self.keys = gateway, keys
+        self.certificates = Path(gateway.cluster.secrets, "client")
+        self.opened = contextlib.ExitStack()
+
+    def close(self):
+        self.opened.close()
+
+    def tls(self):
+        return ssl.create_default_context(cafile=self.certificates / "ca.pem") if self.keys else None
+
+    def connect(self, port, reads=True):
+        connection = self.opened.enter_context(socket.socket())
+        connection.settimeout(WAIT_S)
+        if not reads:
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        connection.connect(("127.0.0.1", port))
+        return self.tls().wrap_socket(connection, server_hostname="127.0.0.1") if self.keys else connection
+
+    def label(self, table):
+        """Returns the table's name in the metrics and in the audit trail."""
+        return table
+
+    def prepare(self, table, key):
+        """Must precede the puts of a key."""
+
+    def store(self, table, key, value):
+        self.prepare(table, key)
+        return self.put(table, key, value).result()[0]
+
+    def watch(self, table, key):
+        """Returns an iterator over the key's states, if the interface has watches."""
+
+
+class DynamoDb(Interface):
+    exempt = {"deadline": NO_DEADLINE}
+
+    def request(self, operation, body, path="/", service="dynamodb", **headers):
+        host = f"127.0.0.1:{self.gateway.dynamodb_port}"
+        request = botocore.awsrequest.AWSRequest("POST", f"https://{host}{path}", {
+            "Host": host, "X-Amz-Target": f"DynamoDB_20120810.{operation}", **headers}, body)
+        if self.keys:
+            credentials = botocore.credentials.Credentials(self.keys.key_id, self.keys.secret)
+            botocore.auth.SigV4Auth(credentials, service, "us-east-1").add_auth(request)
+        head = "".join(f"{name}: {value}\r\n" for name, value in request.headers.items())
+        return f"POST {path} HTTP/1.1\r\n{head}Content-Length: {len(body)}\r\n\r\n".encode() + body
+
+    def send(self, request):
+        connection = self.connect(self.gateway.dynamodb_port)
+
+        def read():
+            with http.client.HTTPResponse(connection) as response:
+                response.begin()
+                body = response.read()
+            if response.status == 200:
+                return "ok", body
+            return "denied" if b"AccessDenied" in body else "throttled" if b"Throttling" in body else "failed", body
+
+        return SocketCall(connection, request, read)
+
+    @staticmethod
+    def body(value=b"", **members):
+        """The value replaces "VALUE", which spares the encoder a large text."""
+        return json.dumps(members).encode().replace(b"VALUE", value)
+
+    def get_request(self, table, key):
+        return self.request("GetItem", self.body(TableName=table, Key={"key": {"S": key}}, ConsistentRead=True))
+
+    def get(self, table, key):
+        return self.send(self.get_request(table, key))
+
+    def put(self, table, key, value):
+        item = {"key": {"S": key}, "value": {"S": "VALUE"}}
+        return self.send(self.request("PutItem", self.body(value, TableName=table, Item=item)))
+
+    def add_body(self, table, key, **more):
+        return self.body(TableName=table, Key={"key": {"S": key}}, UpdateExpression="ADD n :n",
+                         ExpressionAttributeValues={":n": {"N": "21"}}, **more)
+
+    def add(self, table, key):
+        """Adds 21, and names the same call each time."""
+        return self.send(self.request("UpdateItem", self.add_body(table, key), **{
+            "amz-sdk-invocation-id": "0f8fad5b-d9cb-469f-a165-70867728950e", "amz-sdk-request": "attempt=1"}))
+
+    def leave_unread(self, table, key):
+        """Asks for far more than the gateway's memory, and reads nothing."""
+        for _ in range(200):
+            self.connect(self.gateway.dynamodb_port, reads=False).sendall(self.get_request(table, key) * 20)
+
+
+class Console(DynamoDb):
+    """A write needs the version of an existing item."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.versions = {}
+
+    def request(self, operation, body):
+        return super().request(operation, body, f"/console/{operation}", "ringleader")
+
+    def prepare(self, table, key):
+        with contextlib.closing(DynamoDb(self.gateway, self.keys)) as api:
+            api.put(table, key, b"").result()
+        self.versions[table, key] = json.loads(self.get(table, key).result()[1]).get("Version", "1")
+
+    def put(self, table, key, value):
+        return self.send(self.request("UpdateItem", self.body(
+            value, TableName=table, Key={"key": {"S": key}}, Version=self.versions[table, key],
+            UpdateExpression="SET #v = :v", ExpressionAttributeNames={"#v": "value"},
+            ExpressionAttributeValues={":v": {"S": "VALUE"}})))
+
+    def add(self, table, key):
+        return self.send(self.request("UpdateItem", self.add_body(table, key, Version=self.versions[table, key])))
+
+
+class Redis(Interface):
+    exempt = {"deadline": NO_DEADLINE, "repeated call": "A command has no id, so a client's retry is a new write."}
+    DATABASES = {"heavy": 1, "light": 2}
+    # A request may have 32 MiB, which is more than this test can send a hundred times. The key is too long instead.
+    oversized_bytes = 6_000_001
+
+    def send(self, table, *words):
+        wire = Wire(self.gateway.redis_port, self.tls())
+        self.opened.callback(wire.close)
+        if self.keys:
+            wire.call("AUTH", self.keys.key_id, self.keys.secret)
+        selected = wire.call("SELECT", self.DATABASES[table])
+
+        def read():
+            kind, reply = selected if selected[0] == "-" else wire.read()
+            return "ok" if kind != "-" else "denied" if reply.startswith(b"NOPERM") else "failed", reply or b""
+
+        call = SocketCall(wire.socket, encode(*words), read)
+        call.leave = wire.close
+        return call
+
+    def label(self, table):
+        return f"redis/{self.DATABASES[table]}"
+
+    def get(self, table, key):
+        return self.send(table, "GET", key)
+
+    def put(self, table, key, value):
+        return self.send(table, "SET", *((value, key) if len(value) == self.oversized_bytes else (key, value)))
+
+    def leave_unread(self, table, key):
+        for _ in range(20):
+            self.connect(self.gateway.redis_port, reads=False).sendall(
+                encode("SELECT", self.DATABASES[table]) + encode("GET", key) * 200)
+
+
+class Grpc(Interface):
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.unread = []
+        self.channel = self.new_channel()
+        self.metadata = self.keys and (("ringleader-access-key-id", self.keys.key_id),
+                                       ("ringleader-secret-access-key", self.keys.secret))
+
+    def new_channel(self, *more):
+        options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0), ("grpc.enable_retries", 0),
+                   ("grpc.max_receive_message_length", -1), *more]
+        if not self.keys:
+            return self.opened.enter_context(grpc.insecure_channel(self.gateway.grpc, options))
+        identity = (self.certificates / "identity.pem").read_bytes()
+        credentials = grpc.ssl_channel_credentials((self.certificates / "ca.pem").read_bytes(), identity, identity)
+        options.append(("grpc.ssl_target_name_override", "gateway.ringleader.internal"))
+        return self.opened.enter_context(grpc.secure_channel(self.gateway.grpc, credentials, options))
+
+    def send(self, method, request, timeout=WAIT_S):
+        future = self.channel.unary_unary(f"/ringleader.{method}").future(request, timeout, self.metadata)
+        return GrpcCall(future, self.judge)
+
+    def stalled_channel(self):
+        """Returns a channel that takes only the first bytes of a message that nobody reads."""
+        return self.new_channel(("grpc.http2.bdp_probe", 0))
+
+
+class KeyValue(Grpc):
+    SERVICE = "kv.v1.KeyValue"
+
+    @staticmethod
+    def judge(_response):
+        return "ok"
+
+    @staticmethod
+    def key(table, key):
+        return field(1, table.encode()) + field(2, key.encode())
+
+    def get(self, table, key):
+        return self.send(f"{self.SERVICE}/Get", self.key(table, key))
+
+    def batch_get(self, table, keys):
+        return self.send(f"{self.SERVICE}/BatchGet", self.key(table, keys[0]) + b"".join(
+            field(2, key.encode()) for key in keys[1:]))
+
+    def put(self, table, key, value, timeout=WAIT_S):
+        return self.send(f"{self.SERVICE}/Put", self.key(table, key) + field(3, value), timeout)
+
+    def add(self, table, key):
+        return self.send(f"{self.SERVICE}/Increment",
+                         self.key(table, key) + varint(3 << 3) + varint(21) + field(15, field(1, b"the call")))
+
+    def watch(self, table, key, channel=None):
+        method = (channel or self.channel).unary_stream(f"/ringleader.{self.SERVICE}/Watch")
+        return method(self.key(table, key), 5 * WAIT_S)
+
+    def leave_unread(self, table, key):
+        channel = self.stalled_channel()
+        self.unread += [self.watch(table, key, channel) for _ in range(1000)]
+
+
+class Data(Grpc):
+    OUTCOMES = {0: "ok", 4: "throttled", 15: "denied"}
+
+    def judge(self, response):
+        return self.OUTCOMES.get(numbers_of(response).get(2, 0), "failed")
+
+    @staticmethod
+    def item(attributes, kind=1):
+        return b"".join(field(1, field(1, name.encode()) + field(2, field(kind, value)))
+                        for name, value in attributes.items())
+
+    def execute(self, table, operation):
+        return self.send("data.v1.Data/Execute", field(3, table.encode()) + operation)
+
+    def get_operation(self, key):
+        return field(10, field(1, self.item({"key": key.encode()})))
+
+    def get(self, table, key):
+        return self.execute(table, self.get_operation(key))
+
+    def put(self, table, key, value, timeout=0):
+        item = self.item({"key": key.encode(), "value": value})
+        return self.execute(table, varint(6 << 3) + varint(timeout * 1000) + field(11, field(1, item)))
+
+    def add(self, table, key):
+        expressions = field(2, b"ADD n :n") + field(7, self.item({":n": b"21"}, kind=2))
+        call = varint(1 << 3 | 1) + struct.pack("<Q", 7) + varint(3 << 3) + varint(2)
+        return self.execute(table, field(13, field(1, self.item({"key": key.encode()})) + field(2, expressions))
+                            + field(54, call))
+
+    def leave_unread(self, table, key):
+        frame = field(1, field(3, table.encode()) + self.get_operation(key)) * 20
+        exchange = self.stalled_channel().stream_stream("/ringleader.data.v1.Data/Exchange")
+        self.unread += [exchange(itertools.repeat(frame, 1), 5 * WAIT_S) for _ in range(100)]
+
+
+INTERFACES = [DynamoDb, Redis, KeyValue, Data, Console]
