@@ -139,11 +139,12 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
         held_->request_bytes -= bytes;
       }
       if (ended_) return;
-      const bool is_crowded = !has_room || held_->answer_bytes > options_.all_answers_bytes_max;
+      const bool is_crowded = held_->answer_bytes > options_.all_answers_bytes_max;
       const uint64_t answers_max = options_.answers_bytes_max / (is_crowded ? 64 : 1);
       // One alone always goes: a page may be larger than a crowded server's share.
-      const bool is_refused =
-          is_read && answers_bytes_ > 0 && answers_bytes_ + BytesOf(response) > answers_max;
+      const uint64_t gathered = answers_bytes_ + BytesOf(response);
+      const bool is_refused = is_read && ((answers_bytes_ > 0 && gathered > answers_max) ||
+                                          (!has_room && gathered > kUnreadStepBytes));
       if (is_refused) {
         response = Full(response.id(), "too many bytes of answers wait to be sent");
       }

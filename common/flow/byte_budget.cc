@@ -23,19 +23,24 @@ bool ByteBudget::TryAdd(Use use, uint64_t bytes) {
   return false;
 }
 
-bool ByteBudget::MakeRoom(const std::string& client) {
-  if (held(Use::kUnread) < bytes_max_ / 4) return true;
+void ByteBudget::CutStalled() {
+  if (held(Use::kUnread) < bytes_max_ / 4) return;
   std::vector<std::function<void()>> cuts;
-  bool is_light = false;
   {
     MutexLock lock(mutex_);
     cuts = TakeStalled();
-    const auto own = clients_.find(client);
-    is_light = own == clients_.end() || own->second.bytes <= kLightClientBytesMax;
   }
   cut_streams_ += cuts.size();
   for (const auto& cut : cuts) cut();
-  return held(Use::kUnread) < bytes_max_ / (is_light ? 2 : 4);
+}
+
+bool ByteBudget::MakeRoom(const std::string& client) {
+  CutStalled();
+  if (held(Use::kUnread) < bytes_max_ / 4) return true;
+  MutexLock lock(mutex_);
+  const auto own = clients_.find(client);
+  const bool is_light = own == clients_.end() || own->second.bytes <= kLightClientBytesMax;
+  return is_light && held(Use::kUnread) < bytes_max_ / 2;
 }
 
 // Frees half of the heavy clients' share, so that the next messages need no search.

@@ -7,8 +7,8 @@
 //   lasting   streams, and the states that they follow; at most half of the budget
 //   unread    messages that a client has not taken; at most half, or a quarter for heavy clients
 //
-// Unread bytes return only if their client reads. When another message needs their room, the
-// stalled streams of the client that holds the most are therefore cut.
+// Unread bytes return only if their client reads. When a call or a message needs their room,
+// the stalled streams of the client that holds the most are therefore cut.
 //
 // The budget is thread-safe. A Charge is thread-compatible, and a Reader is thread-safe.
 #ifndef RINGLEADER_COMMON_FLOW_BYTE_BUDGET_H_
@@ -92,6 +92,10 @@ class ByteBudget {
   // These two are for an owner that keeps its own sum.
   void Add(Use use, int64_t bytes) { HeldFor(use) += static_cast<uint64_t>(bytes); }
   [[nodiscard]] bool TryAdd(Use use, uint64_t bytes);
+
+  // Cuts stalled streams if the unread bytes exceed the share of heavy clients. The caller must
+  // hold no lock that a Reader's `cut` needs.
+  void CutStalled();
 
   bool IsFull() const { return held() >= bytes_max_; }
   uint64_t held() const { return held(Use::kWork) + held(Use::kLasting) + held(Use::kUnread); }

@@ -345,10 +345,7 @@ void HttpServer::Connection::Enqueue(uint64_t id, HttpResponse response) {
   CHECK(!open.answered);
   open.answered = true;
   const HttpServerOptions& options = core_->options();
-  if (response.is_repeatable && response.body.size() > options.uncounted_body_bytes &&
-      options.budget) {
-    CountUnsent(response);
-  }
+  if (response.body.size() > options.uncounted_body_bytes && options.budget) CountUnsent(response);
   open.close_after |= response.close;
   const auto reason = http::obsolete_reason(http::int_to_status(response.status));
   open.out.push_back(EncodeHead(response, {reason.data(), reason.size()}, open.close_after,
@@ -365,7 +362,8 @@ void HttpServer::Connection::CountUnsent(HttpResponse& response) {
         self->core_->Post(self->strand(), [self] { self->Close(); });
     });
   }
-  if (unsent_->MakeRoom()) return unsent_->Set(unsent_bytes_ += response.body.size());
+  if (unsent_->MakeRoom() || !response.is_repeatable)
+    return unsent_->Set(unsent_bytes_ += response.body.size());
   response = core_->options().refusal(503, "too many responses are waiting for their clients");
 }
 

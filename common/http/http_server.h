@@ -67,8 +67,8 @@ struct HttpServerOptions {
   // If not 0, a body gets one second more than `request_max` for each so many bytes that it
   // announces.
   uint64_t body_bytes_per_second = 0;
-  // Returns the budget in which large repeatable responses count until their peers have taken them,
-  // or null. A response without room is replaced by a refusal with status 503. Needs `refusal`.
+  // Returns the budget in which large responses count until their peers have taken them, or null. A
+  // repeatable one without room is replaced by a refusal with status 503. Needs `refusal`.
   std::function<std::shared_ptr<flow::ByteBudget>()> budget;
   // Builds the response to a request that the server itself refuses. If it is set, a request that
   // arrives too slowly is refused with 408; otherwise its connection is closed without a response.

@@ -208,7 +208,7 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   uint64_t next_id_ = 0;
   uint64_t open_bytes_ = 0;
   std::vector<std::string> writing_;
-  uint64_t unsent_bytes_ = 0;                       // of large repeatable responses
+  uint64_t unsent_bytes_ = 0;                       // of large responses
   std::optional<flow::ByteBudget::Reader> unsent_;  // counts them
   bool reading_ = false;
   bool receiving_ = false;  // the first byte of a request is here and the last is not

@@ -77,6 +77,7 @@ GatewayCall::GatewayCall(std::shared_ptr<CallPath> path, RequestAdmission::Arriv
 GatewayCall::~GatewayCall() { End(/*has_succeeded=*/false, 0, nullptr); }
 
 void GatewayCall::Admit(Start start) {
+  if (path_->budget()->IsFull()) path_->budget()->CutStalled();
   path_->admission().Enter(
       arrival_, [self = shared_from_this(), next = std::move(start)](
                     std::optional<RequestAdmission::Ticket> ticket, bool has_waited) mutable {

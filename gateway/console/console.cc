@@ -173,10 +173,11 @@ void ServeCall(const Sources& sources, const HttpRequest& request, const std::st
        .authorizer = *caller == nullptr ? nullptr : &sources.authenticator->authorizer(),
        .path = sources.door.calls(),
        .has_left = request.has_left},
-      [send = std::move(respond)](absl::StatusOr<std::string> json) mutable {
+      [send = std::move(respond), is_read = method == "GetItem" || action == kRedisRead](
+          absl::StatusOr<std::string> json) mutable {
         HttpResponse response =
             json.ok() ? Page(200, kJsonType, *std::move(json)) : ErrorPage(json.status());
-        response.is_repeatable = false;  // the call may have changed something
+        response.is_repeatable = is_read;
         send(std::move(response));
       });
 }

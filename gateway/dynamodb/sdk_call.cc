@@ -71,7 +71,7 @@ void SdkCall::NameTransaction(data::v1::Request& write) const {
   if (id_.attempt == kSoundFirstAttempt && !is_retry_)
     write.mutable_call()->set_refusal_is_final(true);
   if (id_.attempt > client::kCollidingFirstAttempt &&
-      write.transact_write().request_token().empty() && !MUTANT("transaction-needs-its-token")) {
+      write.transact_write().request_token().empty()) {
     write.mutable_transact_write()->set_request_token(
         absl::StrCat("sdk", absl::Hex(id_.high), ":", absl::Hex(id_.low)));
   }

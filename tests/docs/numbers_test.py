@@ -116,7 +116,7 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("{} partitions of {} hold", f"{METADATA} kPartitionsMax", "coordinator/placement/split_reasons.h bytes"),
     ],
     "../CHANGELOG.md": [
-        ("After {} failed attempts", "client/watched_reads.h kTornReadsMax"),
+        ("After {} failed attempts", "client/key_value/watched_reads.h kTornReadsMax"),
     ],
 }
 

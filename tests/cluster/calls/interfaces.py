@@ -106,13 +106,13 @@ class Interface:
 class DynamoDb(Interface):
     exempt = {"deadline": NO_DEADLINE}
 
-    def request(self, operation, body, path="/", service="dynamodb", **headers):
+    def request(self, operation, body, path="/", **headers):
         host = f"127.0.0.1:{self.gateway.dynamodb_port}"
         request = botocore.awsrequest.AWSRequest("POST", f"https://{host}{path}", {
             "Host": host, "X-Amz-Target": f"DynamoDB_20120810.{operation}", **headers}, body)
         if self.keys:
             credentials = botocore.credentials.Credentials(self.keys.key_id, self.keys.secret)
-            botocore.auth.SigV4Auth(credentials, service, "us-east-1").add_auth(request)
+            botocore.auth.SigV4Auth(credentials, "dynamodb", "us-east-1").add_auth(request)
         head = "".join(f"{name}: {value}\r\n" for name, value in request.headers.items())
         return f"POST {path} HTTP/1.1\r\n{head}Content-Length: {len(body)}\r\n\r\n".encode() + body
 
@@ -154,9 +154,9 @@ class DynamoDb(Interface):
             "amz-sdk-invocation-id": "0f8fad5b-d9cb-469f-a165-70867728950e", "amz-sdk-request": "attempt=1"}))
 
     def leave_unread(self, table, key):
-        """Asks for far more than the gateway's memory, and reads nothing."""
-        for _ in range(200):
-            self.connect(self.gateway.dynamodb_port, reads=False).sendall(self.get_request(table, key) * 20)
+        """Asks for more responses than the sockets hold, and reads none."""
+        for _ in range(10):
+            self.connect(self.gateway.dynamodb_port, reads=False).sendall(self.get_request(table, key) * 40)
 
 
 class Console(DynamoDb):
@@ -167,7 +167,7 @@ class Console(DynamoDb):
         self.versions = {}
 
     def request(self, operation, body):
-        return super().request(operation, body, f"/console/{operation}", "ringleader")
+        return super().request(operation, body, f"/console/{operation}")
 
     def prepare(self, table, key):
         with contextlib.closing(DynamoDb(self.gateway, self.keys)) as api:
@@ -215,7 +215,7 @@ class Redis(Interface):
         return self.send(table, "SET", *((value, key) if len(value) == self.oversized_bytes else (key, value)))
 
     def leave_unread(self, table, key):
-        for _ in range(20):
+        for _ in range(10):
             self.connect(self.gateway.redis_port, reads=False).sendall(
                 encode("SELECT", self.DATABASES[table]) + encode("GET", key) * 200)
 

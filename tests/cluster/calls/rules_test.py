@@ -58,8 +58,8 @@ class TwoNodes(Cluster):
         """Redis may also close the largest connection for a limit of its own."""
         return self.metric("gateway", ("ringleader_calls_cut_total", "ringleader_redis_dropped_connections_total"))
 
-    def held_for_work(self):
-        return self.metric("gateway", 'ringleader_calls_held_bytes{use="work"}')
+    def held_for(self, use):
+        return self.metric("gateway", f'ringleader_calls_held_bytes{{use="{use}"}}')
 
 
 class GatewayRules(unittest.TestCase):
@@ -108,13 +108,15 @@ class LoadRules(GatewayRules):
         for table in ("heavy", "light"):
             self.store(interface, table, key, LARGE)
         watch, before = other.watch("light", key), self.cluster.cuts()
-        interface.leave_unread("heavy", key)
 
         def is_cut():
+            # Many requests are refused, so the reader asks until it holds a quarter of the budget.
+            if self.cluster.held_for("unread") < 20 << 20 and self.cluster.held_for("work") < 1 << 20:
+                interface.leave_unread("heavy", key)
             other.get("light", key).result()
             return self.cluster.cuts() > before
 
-        await_true(WAIT_S, is_cut, lambda: "no stream was cut")
+        await_true(WAIT_S, is_cut, lambda: "no stream was cut", every=0.5)
         self.store(other, "light", key, LARGE + b"newer")
         self.assertIn(b"newer", self.await_ok(lambda: other.get("light", key)))
         if watch is not None:
@@ -161,8 +163,8 @@ class OutageRules(GatewayRules):
             self.cluster.start("node-1")
             self.cluster.await_health(WAIT_S)
 
-    def await_no_work(self):
-        await_true(WAIT_S, lambda: self.cluster.held_for_work() < 1 << 20, self.cluster.held_for_work)
+    def await_no_work(self, bytes_max=1 << 20):
+        await_true(WAIT_S, lambda: self.cluster.held_for("work") < bytes_max, lambda: self.cluster.held_for("work"))
 
     def check_not_applied(self, interface, key):
         self.await_no_work()
@@ -225,7 +227,7 @@ class OutageRules(GatewayRules):
                 call.leave()
             self.await_ok(lambda: interface.get("heavy", alive))
             before = self.cluster.requests("node-0", "get")
-        await_true(WAIT_S, lambda: self.cluster.held_for_work() < 4096, self.cluster.held_for_work)
+        self.await_no_work(4096)
         self.assertLess(self.cluster.requests("node-0", "get") - before, 20)
 
 

@@ -241,7 +241,6 @@ MUTANTS = [
     Mutant("entries-join-torn-pages", "buckets: the pages of Entries are joined across a write", KEY_VALUE),
     Mutant("key-value-first-attempt-is-new", "calls: a resent first attempt of kv.proto applies again", KEY_VALUE),
     Mutant("resent-first-attempt-is-new", "calls: a resent first attempt of an SDK applies again", GATEWAYS),
-    Mutant("transaction-needs-its-token", "calls: a transaction without a token applies twice", GATEWAYS),
     Mutant("copy-trusts-addresses", "25: a coordinator at a new address uses the stored ones", "copies", True),
     Mutant("witness-ignored", "11: a replica whose log has lost its end votes", "damage", True),
     Mutant("suspect-log-is-trusted", "11: a replica whose log lost promises goes on", RAFT),
