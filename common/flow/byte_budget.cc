@@ -35,29 +35,39 @@ void ByteBudget::CutStalled() {
 }
 
 bool ByteBudget::MakeRoom(const std::string& client) {
+  if (HasRoom(client)) return true;
   CutStalled();
+  return HasRoom(client);
+}
+
+// One legal response may fill the share, so the largest holder does not count against a light one.
+bool ByteBudget::HasRoom(const std::string& client) {
   if (held(Use::kUnread) < bytes_max_ / 4) return true;
   MutexLock lock(mutex_);
   const auto own = clients_.find(client);
-  const bool is_light = own == clients_.end() || own->second.bytes <= kLightClientBytesMax;
-  return is_light && held(Use::kUnread) < bytes_max_ / 2;
+  if (own != clients_.end() && own->second.bytes > kLightClientBytesMax) return false;
+  uint64_t largest = 0;
+  for (const auto& [name, holder] : clients_) largest = std::max(largest, holder.bytes);
+  return held(Use::kUnread) - largest < bytes_max_ / 2;
 }
 
 // Frees half of the heavy clients' share, so that the next messages need no search.
 std::vector<std::function<void()>> ByteBudget::TakeStalled() {
   const Instant now = clock_.Now();
-  const auto is_stalled = [&now](const auto& placed) {
-    return WaiterElapsed(placed.second->since_, now) >= kStallMin;
+  const auto is_stalled = [&now](const Reader& reader) {
+    return WaiterElapsed(reader.since_, now) >=
+           kStallMin + kStallPerMiB * static_cast<int64_t>(reader.bytes_ >> 20);
   };
   std::vector<const Client*> holders;
   for (const auto& [name, client] : clients_) {
-    if (is_stalled(*client.readers.begin())) holders.push_back(&client);
+    if (WaiterElapsed(client.readers.begin()->second->since_, now) >= kStallMin)
+      holders.push_back(&client);
   }
   std::ranges::stable_sort(holders, std::greater(), &Client::bytes);
   std::vector<Reader*> stalled;
   for (const Client* const client : holders) {
     for (const auto& placed : client->readers) {
-      if (is_stalled(placed)) stalled.push_back(placed.second);
+      if (is_stalled(*placed.second)) stalled.push_back(placed.second);
     }
   }
   std::vector<std::function<void()>> cuts;

@@ -32,8 +32,10 @@ namespace ringleader::flow {
 class ByteBudget {
  public:
   enum class Use : uint8_t { kWork, kLasting, kUnread };
-  // A stream is stalled if its client has taken nothing for this long.
+  // A stream is stalled if its client has taken nothing for this long. A transport reports only
+  // whole messages, so large ones get more time.
   static constexpr Duration kStallMin = std::chrono::seconds(2);
+  static constexpr Duration kStallPerMiB = std::chrono::seconds(1);
   // A client that holds more unread bytes than this is heavy.
   static constexpr uint64_t kLightClientBytesMax = 1 << 20;
 
@@ -111,6 +113,7 @@ class ByteBudget {
 
   std::atomic<uint64_t>& HeldFor(Use use) { return held_[static_cast<size_t>(use)]; }
   bool MakeRoom(const std::string& client);
+  bool HasRoom(const std::string& client);
   void SetUnread(Reader& reader, uint64_t bytes);
   void Move(Reader& reader, uint64_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::vector<std::function<void()>> TakeStalled() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -439,7 +439,7 @@ class ServerCall : public GrpcCall, private ReadTurns::Reader {
   }
   void Sleep() override {
     if (!alarm_.has_value()) alarm_.emplace();
-    alarm_->Set(completions_, std::chrono::system_clock::now() + std::chrono::milliseconds(500),
+    alarm_->Set(completions_, std::chrono::system_clock::now() + std::chrono::milliseconds(250),
                 &on_turn_);
   }
   void Wake() override { alarm_->Cancel(); }

@@ -3,8 +3,8 @@
 // gRPC buffers a whole message before it shows its size, but only once the message is being read.
 // A call therefore needs a **turn** to read its request. A small request has arrived already, and
 // returns its turn at once. A peer holds at most half of the turns, and a free one goes to the peer
-// that holds the fewest, so one client's large requests do not delay another's. A turn ends after
-// kTurnMax, so silent peers hold up nobody for long.
+// that holds the fewest, so one client's large requests do not delay another's. A peer without a
+// turn does not wait for turns that are older than kSlowTurn, and every turn ends after kTurnMax.
 //
 // Thread-safe.
 #ifndef RINGLEADER_COMMON_NET_READ_TURNS_H_
@@ -24,6 +24,7 @@ namespace ringleader {
 
 class ReadTurns {
  public:
+  static constexpr Duration kSlowTurn = std::chrono::milliseconds(250);
   static constexpr Duration kTurnMax = std::chrono::seconds(2);
 
   class Reader {
@@ -102,12 +103,18 @@ class ReadTurns {
     return next;
   }
 
+  // Returns whether one of the newest `turns_` holders is slow. There must be that many.
+  bool HasSlowTurn(const Instant& now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const Reader* const holder = *std::prev(holders_.end(), static_cast<ptrdiff_t>(turns_));
+    return WaiterElapsed(holder->since_, now) >= kSlowTurn;
+  }
+
   void Grant(const Instant& now, const Reader* awake) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     while (!holders_.empty() && WaiterElapsed(holders_.front()->since_, now) >= kTurnMax)
       Remove(*holders_.front());
-    while (holders_.size() < turns_) {
+    while (holders_.size() < turns_ || HasSlowTurn(now)) {
       Peer* const peer = NextPeer();
-      if (peer == nullptr) return;
+      if (peer == nullptr || (holders_.size() >= turns_ && peer->turns != 0)) return;
       Reader& next = *peer->waiters.front();
       holders_.splice(holders_.end(), peer->waiters, next.place_);
       ++peer->turns;

@@ -76,7 +76,7 @@ bool RequestAdmission::HasRoom(const Flow& flow) const {
 RequestAdmission::Ticket RequestAdmission::Take(Flow& flow, uint64_t body_bytes,
                                                 const Instant& now) {
   const uint64_t request_bytes = kRequestOverheadBytes + body_bytes;
-  const uint64_t bytes = request_bytes + flow.response_bytes;
+  const uint64_t bytes = request_bytes + std::min(flow.response_bytes, bytes_max_ / 2);
   flow.window.Take(bytes);
   running_bytes_ += bytes;
   budget_.Add(flow::ByteBudget::Use::kWork, static_cast<int64_t>(bytes));
@@ -198,8 +198,8 @@ void RequestAdmission::ReviewSoon() {
     post_after_(kReviewPause, [this] { Review(); });
 }
 
-// If all running requests of a flow wait for a dead partition, none ends. The waiting ones must
-// start all the same, because they may be for other partitions.
+// If all running requests of a flow wait for a dead partition, none ends. The waiting ones of
+// every flow must start all the same, because they may be for other partitions.
 void RequestAdmission::Review() {
   const Instant now = clock_.Now();
   Decisions decisions;
@@ -207,8 +207,10 @@ void RequestAdmission::Review() {
     MutexLock lock(mutex_);
     awaits_review_ = false;
     for (auto& [key, flow] : flows_) {
+      if (flow.window.running() != 0 && WaiterElapsed(flow.moved, now) >= kStallMin) SetAside(flow);
+    }
+    for (auto& [key, flow] : flows_) {
       if (flow.waiting.empty()) continue;
-      if (WaiterElapsed(flow.moved, now) >= kStallMin) SetAside(flow);
       Adapt(flow, now);
       Advance(flow, now, decisions);
     }

@@ -74,12 +74,17 @@ class BatchRead : public std::enable_shared_from_this<BatchRead> {
  private:
   static constexpr int kOpenReadsMax = 50;
 
+  bool Hold(uint64_t bytes) const {
+    GatewayCall& call = call_->gateway_call();
+    return call.Hold(bytes) || (call_->shard().listed()->Clear() && call.Hold(bytes));
+  }
+
   void Take(int place, BucketHandle::Found found) {
     --open_;
     if (call_->has_ended()) return;
     if (!found.ok()) {
       call_->Finish(found.status());
-    } else if (found->has_value() && !call_->gateway_call().Hold((*found)->value.size())) {
+    } else if (found->has_value() && !Hold((*found)->value.size())) {
       call_->Finish(absl::ResourceExhaustedError(
           "The server has no memory for these values now. Try again, or read fewer keys."));
     } else {

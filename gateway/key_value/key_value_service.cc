@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/crc32c.h"
+#include "common/process/features.h"
 #include "gateway/key_value/methods.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
@@ -206,7 +207,14 @@ absl::StatusOr<std::unique_ptr<CallHandler>> KeyValueService::Accept(const Incom
   return std::make_unique<Handler>(*this, incoming, method - kKeyValueMethods.begin());
 }
 
-void KeyValueService::NoteTime(int64_t time_us) {
+void KeyValueService::NoteMap(int64_t time_us, uint32_t cluster_version) {
+  constexpr Duration kTokenLife = std::chrono::minutes(10);
+  KeyValueState& state = *parts_.state;
+  if (!HasFeature(cluster_version, feature::kUnchangedWrites)) {
+    if (cluster_version != 0) state.has_used_tokens = true;
+  } else if (state.tokens_until.load() == Duration::zero()) {
+    state.tokens_until = parts_.clock.Now().boot + kTokenLife;
+  }
   for (const auto& shard : shards_) shard->runtime().NoteTime(time_us);
 }
 

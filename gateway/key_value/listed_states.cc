@@ -22,4 +22,10 @@ std::shared_ptr<const ListedStates::State> ListedStates::Take(uint64_t id) {
   return state;
 }
 
+bool ListedStates::Clear() {
+  MutexLock lock(mutex_);
+  bytes_ = 0;
+  return !std::exchange(held_, {}).empty();
+}
+
 }  // namespace ringleader::gateway

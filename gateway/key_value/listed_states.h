@@ -31,6 +31,8 @@ class ListedStates {
   void Put(uint64_t id, std::shared_ptr<const State> state, uint64_t bytes_max);
   // Removes a state and returns it, or returns null.
   std::shared_ptr<const State> Take(uint64_t id);
+  // Drops all states, whose memory a call needs. Returns false if there was none.
+  bool Clear();
 
  private:
   Mutex mutex_;

@@ -278,7 +278,7 @@ class KeyValue(Grpc):
 
     def leave_unread(self, table, key):
         channel = self.stalled_channel()
-        self.unread += [self.watch(table, key, channel) for _ in range(1000)]
+        self.unread += [self.watch(table, key, channel) for _ in range(200)]
 
 
 class Data(Grpc):
@@ -314,7 +314,7 @@ class Data(Grpc):
     def leave_unread(self, table, key):
         frame = field(1, field(3, table.encode()) + self.get_operation(key)) * 20
         exchange = self.stalled_channel().stream_stream("/ringleader.data.v1.Data/Exchange")
-        self.unread += [exchange(itertools.repeat(frame, 1), 5 * WAIT_S) for _ in range(100)]
+        self.unread += [exchange(itertools.repeat(frame, 1), 5 * WAIT_S) for _ in range(30)]
 
 
 INTERFACES = [DynamoDb, Redis, KeyValue, Data, Console]

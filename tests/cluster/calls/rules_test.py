@@ -110,8 +110,8 @@ class LoadRules(GatewayRules):
         watch, before = other.watch("light", key), self.cluster.cuts()
 
         def is_cut():
-            # Many requests are refused, so the reader asks until it holds a quarter of the budget.
-            if self.cluster.held_for("unread") < 20 << 20 and self.cluster.held_for("work") < 1 << 20:
+            # Many requests are refused, so the reader goes on asking.
+            if self.cluster.held_for("work") < 1 << 20:
                 interface.leave_unread("heavy", key)
             other.get("light", key).result()
             return self.cluster.cuts() > before

@@ -62,20 +62,31 @@ TEST_F(ByteBudgetTest, OnlyTheStalledStreamsOfTheLargestHolderAreCut) {
   Unread("slow", 2 * kMiB);
   ByteBudget::Reader& reading = Unread("reading", 30 * kMiB);
   for (int i = 0; i < 3; ++i) Unread("stalled", 6 * kMiB);
-  clock_.now += ByteBudget::kStallMin;
+  clock_.now += ByteBudget::kStallMin + 6 * ByteBudget::kStallPerMiB;
   reading.Set(3 * kMiB);
-  EXPECT_TRUE(Unread("other", 0).MakeRoom());
+  EXPECT_TRUE(reading.MakeRoom());
   EXPECT_THAT(cut_, testing::ElementsAre("stalled", "stalled", "stalled"));
   EXPECT_EQ(budget_->held(), 5 * kMiB);
   readers_.clear();
   EXPECT_EQ(budget_->held(), 0U);
 }
 
-TEST_F(ByteBudgetTest, AStalledStreamStaysWhileThereIsRoom) {
-  Unread("stalled", 10 * kMiB);
+TEST_F(ByteBudgetTest, AStalledStreamStaysWhileTheOthersHaveRoom) {
+  Unread("stalled", 50 * kMiB);
   clock_.now += std::chrono::hours(1);
-  EXPECT_TRUE(Unread("other", 0).MakeRoom());
+  EXPECT_TRUE(Unread("light", 0).MakeRoom());
   EXPECT_THAT(cut_, testing::IsEmpty());
+}
+
+TEST_F(ByteBudgetTest, ALargeResponseGetsTimeForItsSize) {
+  Unread("large", 30 * kMiB);
+  ByteBudget::Reader& heavy = Unread("heavy", 0);
+  clock_.now += 30 * ByteBudget::kStallPerMiB;
+  heavy.Set(2 * kMiB);
+  EXPECT_FALSE(heavy.MakeRoom());
+  clock_.now += ByteBudget::kStallMin;
+  EXPECT_TRUE(heavy.MakeRoom());
+  EXPECT_THAT(cut_, testing::ElementsAre("large"));
 }
 
 struct WaitingReader : ReadTurns::Reader {
@@ -97,14 +108,17 @@ TEST(ReadTurnsTest, OnePeerLeavesTurnsForTheOthers) {
   EXPECT_TRUE(turns.Ask(heavy[3], "heavy", {}));
 }
 
-TEST(ReadTurnsTest, TheTurnOfASilentPeerEnds) {
+TEST(ReadTurnsTest, SlowPeersDelayAnotherBrieflyAndThemselvesUntilTheirTurnsEnd) {
   ReadTurns turns(2);
-  std::array<WaitingReader, 3> readers;
+  std::array<WaitingReader, 4> readers;
+  const auto at = [](Duration time) { return Instant{.raw = time, .boot = time}; };
   EXPECT_TRUE(turns.Ask(readers[0], "first", {}));
   EXPECT_TRUE(turns.Ask(readers[1], "second", {}));
-  EXPECT_FALSE(turns.Ask(readers[2], "third", {}));
-  const Instant later{.raw = ReadTurns::kTurnMax, .boot = ReadTurns::kTurnMax};
-  EXPECT_TRUE(turns.Ask(readers[2], "third", later));
+  EXPECT_FALSE(turns.Ask(readers[2], "first", {}));
+  EXPECT_FALSE(turns.Ask(readers[3], "third", {}));
+  EXPECT_TRUE(turns.Ask(readers[3], "third", at(ReadTurns::kSlowTurn)));
+  EXPECT_FALSE(turns.Ask(readers[2], "first", at(ReadTurns::kSlowTurn)));
+  EXPECT_TRUE(turns.Ask(readers[2], "first", at(ReadTurns::kTurnMax)));
 }
 
 }  // namespace
