@@ -129,6 +129,7 @@ AdminHost AdminHostOf(ClusterLink& link, RemoteAccess* access) {
 
 absl::Status Serve(const Settings& settings, const StopSignals& signals) {
   HeapTrimmer::LimitThreadCaches(MemoryBudget(settings.gateway.memory_bytes));
+  HeapTrimmer::StayWithin(MemoryBudget(settings.gateway.memory_bytes));
   ASSIGN_OR_RETURN(const ProcessSecurity security,
                    ProcessSecurity::Load(settings.security, PeerRole::kGateway));
   ASSIGN_OR_RETURN(const std::unique_ptr<RemoteAccess> access, OpenAccess(settings, security));

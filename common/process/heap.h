@@ -22,6 +22,10 @@ class HeapTrimmer {
   // Bounds the free memory in the threads' caches by a share of the process's budget.
   static void LimitThreadCaches(uint64_t memory_bytes);
 
+  // A gateway's large messages cannot reuse the pages of its small ones. With little memory, it
+  // therefore returns freed pages at once.
+  static void StayWithin(uint64_t memory_bytes);
+
   // Is called once in each period.
   void Tick();
 

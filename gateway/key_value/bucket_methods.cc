@@ -11,6 +11,7 @@
 #include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/key_keeper.h"
 #include "gateway/key_value/methods.h"
+#include "gateway/workers/buffer_limits.h"
 
 namespace ringleader::gateway {
 namespace {
@@ -60,7 +61,7 @@ class BatchRead : public std::enable_shared_from_this<BatchRead> {
   // A read from the cache completes at once, so this function can be entered again.
   void SendMore() {
     if (std::exchange(is_sending_, true)) return;
-    while (next_ < request_.keys_size() && open_ < kOpenReadsMax && !call_->has_ended()) {
+    while (next_ < request_.keys_size() && open_ < open_max_ && !call_->has_ended()) {
       ++open_;
       const int place = next_++;
       ReadValue(bucket_, request_.keys(place),
@@ -72,8 +73,6 @@ class BatchRead : public std::enable_shared_from_this<BatchRead> {
   }
 
  private:
-  static constexpr int kOpenReadsMax = 50;
-
   bool Hold(uint64_t bytes) const {
     GatewayCall& call = call_->gateway_call();
     return call.Hold(bytes) || (call_->shard().listed()->Clear() && call.Hold(bytes));
@@ -93,6 +92,8 @@ class BatchRead : public std::enable_shared_from_this<BatchRead> {
     SendMore();
   }
 
+  // A value counts only once it has arrived.
+  const int open_max_ = static_cast<int>(BufferLimit(50, 6));
   const CallPointer call_;
   const OpenedTable bucket_;
   const kv::v1::BatchGetRequest request_;

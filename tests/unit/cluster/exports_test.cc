@@ -158,7 +158,8 @@ TEST_F(ExportsTest, OneThatCrowdsADiskEndsWhileWritesGoOnAndItsSpaceReturns) {
               testing::ContainsRegex("take [0-9] MiB on node 1.*enlarge the disk"));
   EXPECT_EQ(client_->Execute(Put(0, 4)).message(), "");
   Pass(20);
-  for (const coordinator::v1::StreamUse& stream : Status().streams())
+  const coordinator::v1::StatusResponse status = Status();
+  for (const coordinator::v1::StreamUse& stream : status.streams())
     EXPECT_LT(stream.bytes(), 64U << 10);
 }
 
