@@ -109,7 +109,8 @@ class FaultTest(unittest.TestCase):
                              {"Item": strings(id="a", state="old")})
 
     def test_compressed_requests_count_with_their_decompressed_size_until_the_response(self) -> None:
-        with GatewayCluster(coordinators=1) as cluster, concurrent.futures.ThreadPoolExecutor(3) as pool:
+        small = GatewayCluster(coordinators=1, coordinator_options=["--memory", "256MiB"])
+        with small as cluster, concurrent.futures.ThreadPoolExecutor(3) as pool:
             request = json.dumps({"TableName": cluster.create_table("id"), "Item": strings(id="a")})
             body = gzip.compress(request.ljust(15 << 20).encode())
 

@@ -11,7 +11,7 @@
 //   NOT_FOUND            The bucket does not exist. A missing key is not an error.
 //   UNAUTHENTICATED, PERMISSION_DENIED
 //   UNIMPLEMENTED        The server or the cluster's version is older than this service, or the call is compressed.
-//   UNAVAILABLE, UNKNOWN, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, ABORTED
+//   UNAVAILABLE, UNKNOWN, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, ABORTED, CANCELLED
 //                        Try again, at another server. A write may have been applied, so repeat its `call`.
 //                        RESOURCE_EXHAUSTED may also come from your own channel's limit, as described below.
 //
