@@ -3,6 +3,7 @@
 //	peers etcd FLAGS...                                            etcd's own command line
 //	peers nats CONFIG                                              one NATS server
 //	peers load STORE ENDPOINTS put|get KEYS OUTSTANDING SECONDS BYTES  a closed loop; prints JSON
+//	peers if-version ENDPOINTS KEYS OUTSTANDING BYTES              puts each key once, with its version; prints JSON
 //	peers time STORE ENDPOINTS watchers|prefix|lock                times a watch or a lock; prints JSON
 //
 // With 0 seconds, the load puts every key once.
@@ -48,9 +49,23 @@ func openEtcd(endpoints string, value []byte) store {
 	}
 }
 
+func keyOf(number int) string { return fmt.Sprintf("key%013d", number) }
+
+func openBucket(endpoints string) *kv.Bucket {
+	return must(must(kv.Connect(kv.Options{Addresses: strings.Split(endpoints, ",")})).Bucket(context.Background(), "bench"))
+}
+
+// putIfVersion reads the versions before the load begins.
+func putIfVersion(endpoints string, keys int, value []byte) func(key string) error {
+	ctx, bucket, versions := context.Background(), openBucket(endpoints), map[string]uint64{}
+	for number := range keys {
+		versions[keyOf(number)] = must(bucket.Get(ctx, keyOf(number))).Version
+	}
+	return func(key string) error { return bucket.Put(ctx, key, value, kv.IfVersion(versions[key])) }
+}
+
 func openRingleader(endpoints string, value []byte) store {
-	ctx := context.Background()
-	bucket := must(must(kv.Connect(kv.Options{Addresses: strings.Split(endpoints, ",")})).Bucket(ctx, "bench"))
+	ctx, bucket := context.Background(), openBucket(endpoints)
 	return store{
 		put: func(key string) error { return bucket.Put(ctx, key, value) },
 		get: func(key string) error { _, err := bucket.Get(ctx, key); return err },
@@ -95,7 +110,7 @@ func load(request func(key string) error, keys, outstanding, seconds int) {
 					}
 				}
 				began := time.Now()
-				if request(fmt.Sprintf("key%013d", number)) != nil {
+				if request(keyOf(number)) != nil {
 					failed.Add(1)
 				} else {
 					times[worker] = append(times[worker], time.Since(began))
@@ -126,6 +141,8 @@ func main() {
 		running.WaitForShutdown()
 	case "time":
 		timeCoordination(os.Args[2], os.Args[3], os.Args[4])
+	case "if-version":
+		load(putIfVersion(os.Args[2], number(3), make([]byte, number(5))), number(3), number(4), 0)
 	case "load":
 		open := map[string]func(string, []byte) store{"etcd": openEtcd, "nats": openNats, "ringleader": openRingleader}[os.Args[2]]
 		opened := open(os.Args[3], make([]byte, number(8)))
