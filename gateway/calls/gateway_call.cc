@@ -55,6 +55,7 @@ RequestAdmission::Arrival ArrivalOf(const data::v1::Request& request) {
           .form = client::FormOfRequest(request),
           .is_patient = is_bulk || request.is_patient(),
           .has_pages = is_bulk || request.has_query(),
+          .is_native = true,
           .timeout = request.timeout_ms() == 0 ? Duration::max()
                                                : std::chrono::milliseconds(request.timeout_ms())};
 }

@@ -49,6 +49,7 @@ RequestAdmission::Flow& RequestAdmission::FlowOf(const Arrival& arrival, const I
   if (const auto found = flows_.find(key); found != flows_.end()) return found->second;
   Flow added{.table = std::get<std::string>(key),
              .response_bytes = arrival.has_pages ? kFirstPageBytes : 0,
+             .is_native = arrival.is_native,
              .window = flow::Window(bytes_max_ / 2, now),
              .waiting = flow::StandingQueue<Waiting>(kAdmissionRule)};
   return flows_.emplace(std::move(key), std::move(added)).first->second;
@@ -69,8 +70,8 @@ bool RequestAdmission::Throttles(Flow& flow, const Arrival& arrival, const Insta
 }
 
 bool RequestAdmission::HasRoom(const Flow& flow) const {
-  return running_bytes_ >= bytes_max_ || budget_.IsFull() ? flow.window.running() == 0
-                                                          : flow.window.HasRoom();
+  if (running_bytes_ >= bytes_max_ || budget_.IsFull()) return flow.window.running() == 0;
+  return flow.is_native ? flow.window.running_bytes() < bytes_max_ / 2 : flow.window.HasRoom();
 }
 
 RequestAdmission::Ticket RequestAdmission::Take(Flow& flow, uint64_t body_bytes,

@@ -63,6 +63,8 @@ class RequestAdmission {
     // These two are the same for all requests of a flow.
     bool is_patient = false;  // its callers wait for each answer, so they need only slow down
     bool has_pages = false;   // its responses may be large
+    bool is_native =
+        false;  // its callers answer the nodes' own throttling, so only memory limits it
     Duration timeout = Duration::max();  // until the caller's deadline
   };
   using PostAfter = std::function<void(Duration, Task)>;
@@ -95,6 +97,7 @@ class RequestAdmission {
   struct Flow {
     std::string table;
     uint64_t response_bytes = 0;  // that the next request is expected to get
+    bool is_native = false;
     flow::Window window;
     flow::StandingQueue<Waiting> waiting;
     // These two count in the window's period.
