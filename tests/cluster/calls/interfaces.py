@@ -4,6 +4,7 @@ An adapter starts calls, and does not wait for them. Each table is a hashed buck
 place. A new interface adds a class to INTERFACES. Its `exempt` gives the reason for each rule that cannot hold.
 """
 
+import abc
 import contextlib
 import http.client
 import itertools
@@ -12,7 +13,9 @@ import select
 import socket
 import ssl
 import struct
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import botocore.auth
 import botocore.awsrequest
@@ -24,63 +27,65 @@ from rude_client import field, numbers_of, varint
 
 WAIT_S = 120
 NO_DEADLINE = "The protocol carries no deadline. A caller that gives up closes its connection."
+Result = tuple[str, bytes]  # an outcome and a response
 
 
 class SocketCall:
     """A call on a connection of its own. `read` returns its outcome and its response."""
 
-    def __init__(self, connection, request, read):
+    def __init__(self, connection: socket.socket, request: bytes, read: Callable[[], Result]) -> None:
         self.connection, self.read = connection, read
+        self.leave: Callable[[], None] = connection.close
         # A server may refuse a request, and close the connection, before it has all of it.
         with contextlib.suppress(ConnectionError):
             connection.sendall(request)
 
-    def is_answered(self):
+    def is_answered(self) -> bool:
         poll = select.poll()
         poll.register(self.connection, select.POLLIN)
         return bool(poll.poll(0))
 
-    def result(self):
+    def result(self) -> Result:
         with self.connection:
             try:
                 return self.read()
             except (ConnectionError, EOFError, http.client.HTTPException):
                 return "closed", b""
 
-    def leave(self):
-        self.connection.close()
-
 
 class GrpcCall:
-    def __init__(self, future, judge):
+    def __init__(self, future: Any, judge: Callable[[bytes], str]) -> None:
         self.future, self.judge = future, judge
         self.is_answered, self.leave = future.done, future.cancel
 
-    def result(self):
+    def result(self) -> Result:
         if self.future.exception() is None:
             return self.judge(self.future.result()), self.future.result()
         outcomes = {"PERMISSION_DENIED": "denied", "RESOURCE_EXHAUSTED": "throttled"}
         return outcomes.get(self.future.code().name, "failed"), self.future.details().encode()
 
 
-class Interface:
+Call = SocketCall | GrpcCall
+
+
+class Interface(abc.ABC):
     """An outcome is "ok", "denied", "throttled", "closed" or "failed"."""
 
-    exempt = {}
+    exempt: dict[str, str] = {}
     oversized_bytes = 6_000_000
 
-    def __init__(self, gateway, keys=None):
+    def __init__(self, gateway: Any, keys: Any = None) -> None:
         self.gateway, self.keys = gateway, keys
         self.certificates = Path(gateway.cluster.secrets, "client")
         self.opened = contextlib.ExitStack()
 
-    def close(self):
+    def close(self) -> None:
         self.opened.close()
 
-    def tls(self):
+    def tls(self) -> Any:
         return ssl.create_default_context(cafile=self.certificates / "ca.pem") if self.keys else None
 
-    def connect(self, port, reads=True):
+    def connect(self, port: int, reads: bool = True) -> socket.socket:
         connection = self.opened.enter_context(socket.socket())
         connection.settimeout(WAIT_S)
         if not reads:
@@ -88,25 +93,29 @@ class Interface:
         connection.connect(("127.0.0.1", port))
         return self.tls().wrap_socket(connection, server_hostname="127.0.0.1") if self.keys else connection
 
-    def label(self, table):
+    def label(self, table: str) -> str:
         """Returns the table's name in the metrics and in the audit trail."""
         return table
 
-    def prepare(self, table, key):
+    def prepare(self, table: str, key: str) -> None:
         """Must precede the puts of a key."""
 
-    def store(self, table, key, value):
+    @abc.abstractmethod
+    def put(self, table: str, key: str, value: bytes) -> Call:
+        """Starts a write."""
+
+    def store(self, table: str, key: str, value: bytes) -> str:
         self.prepare(table, key)
         return self.put(table, key, value).result()[0]
 
-    def watch(self, table, key):
+    def watch(self, table: str, key: str) -> Any:
         """Returns an iterator over the key's states, if the interface has watches."""
 
 
 class DynamoDb(Interface):
     exempt = {"deadline": NO_DEADLINE}
 
-    def request(self, operation, body, path="/", **headers):
+    def request(self, operation: str, body: bytes, path: str = "/", **headers: Any) -> bytes:
         host = f"127.0.0.1:{self.gateway.dynamodb_port}"
         request = botocore.awsrequest.AWSRequest("POST", f"https://{host}{path}", {
             "Host": host, "X-Amz-Target": f"DynamoDB_20120810.{operation}", **headers}, body)
@@ -116,10 +125,10 @@ class DynamoDb(Interface):
         head = "".join(f"{name}: {value}\r\n" for name, value in request.headers.items())
         return f"POST {path} HTTP/1.1\r\n{head}Content-Length: {len(body)}\r\n\r\n".encode() + body
 
-    def send(self, request):
+    def send(self, request: bytes) -> Call:
         connection = self.connect(self.gateway.dynamodb_port)
 
-        def read():
+        def read() -> Result:
             with http.client.HTTPResponse(connection) as response:
                 response.begin()
                 body = response.read()
@@ -130,30 +139,30 @@ class DynamoDb(Interface):
         return SocketCall(connection, request, read)
 
     @staticmethod
-    def body(value=b"", **members):
+    def body(value: bytes = b"", **members: Any) -> bytes:
         """The value replaces "VALUE", which spares the encoder a large text."""
         return json.dumps(members).encode().replace(b"VALUE", value)
 
-    def get_request(self, table, key):
+    def get_request(self, table: str, key: str) -> bytes:
         return self.request("GetItem", self.body(TableName=table, Key={"key": {"S": key}}, ConsistentRead=True))
 
-    def get(self, table, key):
+    def get(self, table: str, key: str) -> Call:
         return self.send(self.get_request(table, key))
 
-    def put(self, table, key, value):
+    def put(self, table: str, key: str, value: bytes) -> Call:
         item = {"key": {"S": key}, "value": {"S": "VALUE"}}
         return self.send(self.request("PutItem", self.body(value, TableName=table, Item=item)))
 
-    def add_body(self, table, key, **more):
+    def add_body(self, table: str, key: str, **more: Any) -> bytes:
         return self.body(TableName=table, Key={"key": {"S": key}}, UpdateExpression="ADD n :n",
                          ExpressionAttributeValues={":n": {"N": "21"}}, **more)
 
-    def add(self, table, key):
+    def add(self, table: str, key: str) -> Call:
         """Adds 21, and names the same call each time."""
         return self.send(self.request("UpdateItem", self.add_body(table, key), **{
             "amz-sdk-invocation-id": "0f8fad5b-d9cb-469f-a165-70867728950e", "amz-sdk-request": "attempt=1"}))
 
-    def leave_unread(self, table, key):
+    def leave_unread(self, table: str, key: str) -> None:
         """Asks for more responses than the sockets hold, and reads none."""
         for _ in range(10):
             self.connect(self.gateway.dynamodb_port, reads=False).sendall(self.get_request(table, key) * 40)
@@ -162,25 +171,25 @@ class DynamoDb(Interface):
 class Console(DynamoDb):
     """A write needs the version of an existing item."""
 
-    def __init__(self, *arguments):
+    def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
-        self.versions = {}
+        self.versions: dict[tuple[str, str], str] = {}
 
-    def request(self, operation, body):
-        return super().request(operation, body, f"/console/{operation}")
+    def request(self, operation: str, body: bytes, path: str = "/console/", **headers: Any) -> bytes:
+        return super().request(operation, body, path + operation, **headers)
 
-    def prepare(self, table, key):
+    def prepare(self, table: str, key: str) -> None:
         with contextlib.closing(DynamoDb(self.gateway, self.keys)) as api:
             api.put(table, key, b"").result()
         self.versions[table, key] = json.loads(self.get(table, key).result()[1]).get("Version", "1")
 
-    def put(self, table, key, value):
+    def put(self, table: str, key: str, value: bytes) -> Call:
         return self.send(self.request("UpdateItem", self.body(
             value, TableName=table, Key={"key": {"S": key}}, Version=self.versions[table, key],
             UpdateExpression="SET #v = :v", ExpressionAttributeNames={"#v": "value"},
             ExpressionAttributeValues={":v": {"S": "VALUE"}})))
 
-    def add(self, table, key):
+    def add(self, table: str, key: str) -> Call:
         return self.send(self.request("UpdateItem", self.add_body(table, key, Version=self.versions[table, key])))
 
 
@@ -190,14 +199,14 @@ class Redis(Interface):
     # A request may have 32 MiB, which is more than this test can send a hundred times. The key is too long instead.
     oversized_bytes = 6_000_001
 
-    def send(self, table, *words):
+    def send(self, table: str, *words: Any) -> Call:
         wire = Wire(self.gateway.redis_port, self.tls())
         self.opened.callback(wire.close)
         if self.keys:
             wire.call("AUTH", self.keys.key_id, self.keys.secret)
         selected = wire.call("SELECT", self.DATABASES[table])
 
-        def read():
+        def read() -> Result:
             kind, reply = selected if selected[0] == "-" else wire.read()
             return "ok" if kind != "-" else "denied" if reply.startswith(b"NOPERM") else "failed", reply or b""
 
@@ -205,30 +214,34 @@ class Redis(Interface):
         call.leave = wire.close
         return call
 
-    def label(self, table):
+    def label(self, table: str) -> str:
         return f"redis/{self.DATABASES[table]}"
 
-    def get(self, table, key):
+    def get(self, table: str, key: str) -> Call:
         return self.send(table, "GET", key)
 
-    def put(self, table, key, value):
+    def put(self, table: str, key: str, value: bytes) -> Call:
         return self.send(table, "SET", *((value, key) if len(value) == self.oversized_bytes else (key, value)))
 
-    def leave_unread(self, table, key):
+    def leave_unread(self, table: str, key: str) -> None:
         for _ in range(10):
             self.connect(self.gateway.redis_port, reads=False).sendall(
                 encode("SELECT", self.DATABASES[table]) + encode("GET", key) * 200)
 
 
 class Grpc(Interface):
-    def __init__(self, *arguments):
+    def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
-        self.unread = []
+        self.unread: list[Any] = []
         self.channel = self.new_channel()
         self.metadata = self.keys and (("ringleader-access-key-id", self.keys.key_id),
                                        ("ringleader-secret-access-key", self.keys.secret))
 
-    def new_channel(self, *more):
+    def judge(self, response: bytes) -> str:
+        """Returns the outcome of a call whose gRPC status is OK."""
+        return "ok"
+
+    def new_channel(self, *more: Any) -> Any:
         options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0), ("grpc.enable_retries", 0),
                    ("grpc.max_receive_message_length", -1), *more]
         if not self.keys:
@@ -238,11 +251,11 @@ class Grpc(Interface):
         options.append(("grpc.ssl_target_name_override", "gateway.ringleader.internal"))
         return self.opened.enter_context(grpc.secure_channel(self.gateway.grpc, credentials, options))
 
-    def send(self, method, request, timeout=WAIT_S):
+    def send(self, method: str, request: bytes, timeout: int = WAIT_S) -> Call:
         future = self.channel.unary_unary(f"/ringleader.{method}").future(request, timeout, self.metadata)
         return GrpcCall(future, self.judge)
 
-    def stalled_channel(self):
+    def stalled_channel(self) -> Any:
         """Returns a channel that takes only the first bytes of a message that nobody reads."""
         return self.new_channel(("grpc.http2.bdp_probe", 0))
 
@@ -251,32 +264,28 @@ class KeyValue(Grpc):
     SERVICE = "kv.v1.KeyValue"
 
     @staticmethod
-    def judge(_response):
-        return "ok"
-
-    @staticmethod
-    def key(table, key):
+    def key(table: str, key: str) -> bytes:
         return field(1, table.encode()) + field(2, key.encode())
 
-    def get(self, table, key):
+    def get(self, table: str, key: str) -> Call:
         return self.send(f"{self.SERVICE}/Get", self.key(table, key))
 
-    def batch_get(self, table, keys):
+    def batch_get(self, table: str, keys: list[str]) -> Call:
         return self.send(f"{self.SERVICE}/BatchGet", self.key(table, keys[0]) + b"".join(
             field(2, key.encode()) for key in keys[1:]))
 
-    def put(self, table, key, value, timeout=WAIT_S):
+    def put(self, table: str, key: str, value: bytes, timeout: int = WAIT_S) -> Call:
         return self.send(f"{self.SERVICE}/Put", self.key(table, key) + field(3, value), timeout)
 
-    def add(self, table, key):
+    def add(self, table: str, key: str) -> Call:
         return self.send(f"{self.SERVICE}/Increment",
                          self.key(table, key) + varint(3 << 3) + varint(21) + field(15, field(1, b"the call")))
 
-    def watch(self, table, key, channel=None):
+    def watch(self, table: str, key: str, channel: Any = None) -> Any:
         method = (channel or self.channel).unary_stream(f"/ringleader.{self.SERVICE}/Watch")
         return method(self.key(table, key), 5 * WAIT_S)
 
-    def leave_unread(self, table, key):
+    def leave_unread(self, table: str, key: str) -> None:
         channel = self.stalled_channel()
         self.unread += [self.watch(table, key, channel) for _ in range(200)]
 
@@ -284,34 +293,34 @@ class KeyValue(Grpc):
 class Data(Grpc):
     OUTCOMES = {0: "ok", 4: "throttled", 15: "denied"}
 
-    def judge(self, response):
+    def judge(self, response: bytes) -> str:
         return self.OUTCOMES.get(numbers_of(response).get(2, 0), "failed")
 
     @staticmethod
-    def item(attributes, kind=1):
+    def item(attributes: dict[str, bytes], kind: int = 1) -> bytes:
         return b"".join(field(1, field(1, name.encode()) + field(2, field(kind, value)))
                         for name, value in attributes.items())
 
-    def execute(self, table, operation):
+    def execute(self, table: str, operation: bytes) -> Call:
         return self.send("data.v1.Data/Execute", field(3, table.encode()) + operation)
 
-    def get_operation(self, key):
+    def get_operation(self, key: str) -> bytes:
         return field(10, field(1, self.item({"key": key.encode()})))
 
-    def get(self, table, key):
+    def get(self, table: str, key: str) -> Call:
         return self.execute(table, self.get_operation(key))
 
-    def put(self, table, key, value, timeout=0):
+    def put(self, table: str, key: str, value: bytes, timeout: int = 0) -> Call:
         item = self.item({"key": key.encode(), "value": value})
         return self.execute(table, varint(6 << 3) + varint(timeout * 1000) + field(11, field(1, item)))
 
-    def add(self, table, key):
+    def add(self, table: str, key: str) -> Call:
         expressions = field(2, b"ADD n :n") + field(7, self.item({":n": b"21"}, kind=2))
         call = varint(1 << 3 | 1) + struct.pack("<Q", 7) + varint(3 << 3) + varint(2)
         return self.execute(table, field(13, field(1, self.item({"key": key.encode()})) + field(2, expressions))
                             + field(54, call))
 
-    def leave_unread(self, table, key):
+    def leave_unread(self, table: str, key: str) -> None:
         frame = field(1, field(3, table.encode()) + self.get_operation(key)) * 20
         exchange = self.stalled_channel().stream_stream("/ringleader.data.v1.Data/Exchange")
         self.unread += [exchange(itertools.repeat(frame, 1), 5 * WAIT_S) for _ in range(30)]

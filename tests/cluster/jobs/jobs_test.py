@@ -198,7 +198,7 @@ class WholeClusterTest(unittest.TestCase):
                                                    environment=as_ada).returncode == 0, lambda: "no access")
             self.assertIn("ringleader:BackUpCluster",
                           cluster.ringctl("backup", "delete", arn, check=False, environment=as_ada).stderr)
-            with self.assertRaisesRegex(Exception, "ringctl backup delete"):
+            with self.assertRaisesRegex(Exception, "AccessDenied.*ringleader:BackUpCluster"):
                 client("dynamodb", ada).delete_backup(BackupArn=arn)
             cluster.ringctl("backup", "verify", arn)
             self.assertNotIn("redis", cluster.ringctl("backup", "list").stdout)
