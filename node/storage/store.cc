@@ -60,14 +60,14 @@ const leveldb::FilterPolicy* BloomFilter() {
 
 // Estimates the memory that a batch takes in a memtable.
 uint64_t MemtableBytesOf(const leveldb::WriteBatch& batch) {
-  constexpr uint64_t kSkipListNodeBytes = 32;
+  constexpr uint64_t kBytesPerKey = 46;  // its tag, its sizes and its entry (memtable.h)
   struct Counter : leveldb::WriteBatch::Handler {
     void Put(const leveldb::Slice&, const leveldb::Slice&) override { ++keys; }
     void Delete(const leveldb::Slice&) override { ++keys; }
     uint64_t keys = 0;
   } counter;
   batch.Iterate(&counter);
-  return batch.ApproximateSize() + counter.keys * kSkipListNodeBytes;
+  return batch.ApproximateSize() + counter.keys * kBytesPerKey;
 }
 
 }  // namespace
