@@ -269,29 +269,68 @@ void LockClaim::Take() {
     return ReadItem();
   state_ = State::kTaking;
   const Instant sent = runtime_->clock().Now();
-  const int64_t now_ms = runtime_->clock().WallMicros() / 1000;
-  std::string update = "SET fence = :token, term_ms = :term, renewed_ms = :now, #value = :value";
-  WriteOptions options{.names = {{"#value", "value"}}};
+  WriteOptions options;
   if (creates) {
     options.condition = "attribute_not_exists(fence)";
   } else {
+    options.if_version = seen_->version;
+  }
+  WriteHolder(table_, std::move(options), sent)
+      .OnReady([self = shared_from_this(), sent, creates,
+                keeps_open = runtime_->KeepOpen()](const OpenedTable::Written& written) {
+        self->Taken(written.status(), creates ? std::nullopt : std::optional(sent));
+      });
+}
+
+// Of a missing item, it writes only the attributes of a free lock.
+Future<OpenedTable::Written> LockClaim::WriteHolder(const OpenedTable& table, WriteOptions options,
+                                                    const Instant& sent) {
+  const bool creates = seen_->version == ReadVersion();
+  std::string update = "SET fence = :token, term_ms = :term, renewed_ms = :now, #value = :value";
+  options.names = {{"#value", "value"}};
+  if (!creates) {
     const LockRecord& old = seen_->record;
     token_ = old.fence == 0 && !MUTANT("lock-token-restarts") ? timed_->position : old.fence;
     token_ += old.holder && MUTANT("lock-token-repeats") ? 0 : 1;
     if (!MUTANT("lock-token-restarts") && !MUTANT("lock-token-repeats"))
       token_ = std::max(token_, timed_->LeastToken(sent));
     update += ", holder = :holder, client = :client, since_ms = :now";
-    options.values = *Attributes{{":holder", id_}, {":client", client_}}.item();
-    options.if_version = seen_->version;
+    options.values.Set(":holder", *Literal(id_).value());
+    options.values.Set(":client", *Literal(client_).value());
   }
   const Attributes values = {{":token", creates ? 0 : token_},
                              {":term", options_.term.count()},
-                             {":now", now_ms},
+                             {":now", runtime_->clock().WallMicros() / 1000},
                              {":value", Binary{creates ? "" : options_.value}}};
-  table_.UpdateAsync(LockKey(name_), update, values, std::move(options))
-      .OnReady([self = shared_from_this(), sent, creates,
-                keeps_open = runtime_->KeepOpen()](const OpenedTable::Written& written) {
-        self->Taken(written.status(), creates ? std::nullopt : std::optional(sent));
+  return table.UpdateAsync(LockKey(name_), update, values, std::move(options));
+}
+
+bool LockClaim::MaySucceed(const LockHolding& holding) const {
+  return remote_.has_value() && state_ == State::kWaiting && watches_item_ && !is_reading_ &&
+         read_.has_value() && read_->ok() && queue_->ahead() == 0U && timed_.has_value() &&
+         seen_->record.holder == holding.holder && seen_->record.fence != 0;
+}
+
+// The errors of the releasing client are not those of the waiter, who only looks again.
+void LockClaim::Succeed(const LockHolding& holding, Callback<WriteResult> released) {
+  ++step_;
+  WatchItem(false);
+  state_ = State::kTaking;
+  const Instant sent = runtime_->clock().Now();
+  const WriteOptions options{
+      .condition = "holder = :old AND fence = :fence",
+      .values = *Attributes{{":old", holding.holder}, {":fence", seen_->record.fence}}.item()};
+  WriteHolder(holding.table, options, sent)
+      .OnReady([self = shared_from_this(), sent, reply = std::move(released),
+                keeps_open = runtime_->KeepOpen()](const OpenedTable::Written& written) mutable {
+        absl::Status status = written.status();
+        if (status.ok()) {
+          self->seen_->record.holder.reset();
+        } else if (KindOf(status) != ErrorKind::kUnknownOutcome) {
+          status = MakeError(ErrorKind::kConditionFailed, "the release has failed");
+        }
+        self->Taken(status, sent);
+        reply(written);
       });
 }
 

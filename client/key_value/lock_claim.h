@@ -55,6 +55,11 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   Future<absl::StatusOr<LockHandle>> Acquire();
   // Replaces Acquire, on the executor. The term of the options must be kLockTermMin.
   void Offer(RemoteWaiter remote);
+  // Returns whether it is this remote waiter's turn, and `holding` is all that it waits for.
+  bool MaySucceed(const LockHolding& holding) const;
+  // Requires MaySucceed. Releases `holding` and makes the offer in one write, which goes through
+  // the holding's table. `released` gets its result.
+  void Succeed(const LockHolding& holding, Callback<WriteResult> released);
   // Waits until `on_waiting` has returned, unless the caller is that callback or the executor.
   void AwaitWaitingCallback() { on_waiting_->Close(); }
 
@@ -94,6 +99,8 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   void WaitFor(const absl::Status& reason, Duration pause);
   bool IsOverdue() const;
   void Take();
+  Future<OpenedTable::Written> WriteHolder(const OpenedTable& table, WriteOptions options,
+                                           const Instant& sent);
   void Taken(const absl::Status& status, const std::optional<Instant>& sent);
 
   void Maintain();

@@ -392,7 +392,7 @@ class ServerCall : public GrpcCall, private ReadTurns::Reader {
   // The response and the status of such a call go out in one packet.
   static bool IsUnaryKeyValueMethod(std::string_view method) {
     return method.starts_with("/ringleader.kv.v1.KeyValue/") && !method.ends_with("/Lock") &&
-           method.find("/Watch") == std::string_view::npos;
+           !method.ends_with("/Calls") && method.find("/Watch") == std::string_view::npos;
   }
 
   // Other calls come from the cluster's own servers, or are streams that always read.

@@ -9,6 +9,7 @@
 #include "common/base/crc32c.h"
 #include "common/process/features.h"
 #include "gateway/key_value/methods.h"
+#include "gateway/key_value/shared_calls.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
 #include "serving/parse_request.h"
@@ -34,6 +35,9 @@ std::optional<uint32_t> SubjectOf(const Request& request) {
   if constexpr (std::is_same_v<Request, kv::v1::WatchRequest>) return crc32c::Value(request.key());
   if constexpr (std::is_same_v<Request, kv::v1::WatchPrefixRequest>)
     return crc32c::Value(request.bucket());
+  // A release may pass the lock to a waiter of its shard.
+  if constexpr (std::is_same_v<Request, kv::v1::UnlockRequest>)
+    return crc32c::Value(request.holding().lock().name());
   if constexpr (requires { request.lock(); }) return crc32c::Value(request.lock().name());
   return std::nullopt;
 }
@@ -65,17 +69,18 @@ struct KeyValueMethod {
   absl::string_view name;
   ServedCall::Kind kind;
   std::optional<ParsedCall> (*parse)(const std::string&);
+  bool may_be_shared = false;
 };
 
 constexpr auto kKeyValueMethods = std::to_array<KeyValueMethod>({
     {"OpenBucket", ServedCall::kRead, &ParseCall<kv::v1::OpenBucketRequest>},
-    {"Get", ServedCall::kRead, &ParseCall<kv::v1::GetRequest>},
+    {"Get", ServedCall::kRead, &ParseCall<kv::v1::GetRequest>, true},
     {"BatchGet", ServedCall::kRead, &ParseCall<kv::v1::BatchGetRequest>},
     {"List", ServedCall::kRead, &ParseCall<kv::v1::ListRequest>},
-    {"Put", ServedCall::kWrite, &ParseCall<kv::v1::PutRequest>},
-    {"Delete", ServedCall::kWrite, &ParseCall<kv::v1::DeleteRequest>},
-    {"Increment", ServedCall::kWrite, &ParseCall<kv::v1::IncrementRequest>},
-    {"Touch", ServedCall::kWrite, &ParseCall<kv::v1::TouchRequest>},
+    {"Put", ServedCall::kWrite, &ParseCall<kv::v1::PutRequest>, true},
+    {"Delete", ServedCall::kWrite, &ParseCall<kv::v1::DeleteRequest>, true},
+    {"Increment", ServedCall::kWrite, &ParseCall<kv::v1::IncrementRequest>, true},
+    {"Touch", ServedCall::kWrite, &ParseCall<kv::v1::TouchRequest>, true},
     {"Commit", ServedCall::kWrite, &ParseCall<kv::v1::CommitRequest>},
     {"BatchWrite", ServedCall::kWrite, &ParseCall<kv::v1::BatchWriteRequest>},
     {"DeletePrefix", ServedCall::kWrite, &ParseCall<kv::v1::DeletePrefixRequest>},
@@ -126,13 +131,10 @@ absl::Status CheckRequestSize(const std::string& message) {
 
 class KeyValueService::Handler : public CallHandler {
  public:
-  Handler(KeyValueService& service, const IncomingCall& incoming, size_t method)
-      : service_(service),
-        method_(method),
-        timeout_(incoming.timeout),
-        start_{incoming.call, incoming.peer,
-               access::CallGuard::For(service.parts_.authorizer, incoming),
-               kKeyValueMethods[method].kind} {}
+  Handler(KeyValueService& service, size_t method, ServedCall::Start start, Duration timeout)
+      : service_(service), method_(method), timeout_(timeout), start_(std::move(start)) {
+    start_.kind = kKeyValueMethods[method].kind;
+  }
 
   void OnMessage(std::string message) override {
     if (std::exchange(has_request_, true)) return Refuse("a call takes one request");
@@ -180,10 +182,62 @@ class KeyValueService::Handler : public CallHandler {
   KeyValueService& service_;
   const size_t method_;  // in kKeyValueMethods
   const Duration timeout_;
-  const ServedCall::Start start_;
+  ServedCall::Start start_;
   const std::shared_ptr<std::atomic<bool>> has_left_ = std::make_shared<std::atomic<bool>>(false);
   bool has_request_ = false;
   CallPointer call_;
+};
+
+// It counts as a unary call, so that a server that stops waits for its last message.
+class KeyValueService::SharingHandler : public CallHandler {
+ public:
+  SharingHandler(KeyValueService& service, ServedCall::Start start, Duration timeout)
+      : service_(service),
+        start_(std::move(start)),
+        timeout_(timeout),
+        calls_(std::make_shared<SharedCalls>(start_.call, start_.peer,
+                                             service.parts_.calls->budget())) {}
+
+  void OnMessage(std::string message) override {
+    if (std::exchange(has_request_, true)) return Refuse("a call takes one request");
+    ++service_.parts_.state->unary_calls;
+    if (const absl::Status fits = CheckRequestSize(message); !fits.ok())
+      return Refuse(fits.message());
+    kv::v1::CallsRequest request;
+    if (!serving::ParseRequest(message, &request)) return Refuse("the request cannot be parsed");
+    calls_->Begin(std::move(request), std::bind_front(&SharingHandler::Accept, this));
+  }
+  void OnPeerFinished() override {
+    if (!has_request_) Refuse("the call has no request");
+  }
+  void OnSendIdle() override { calls_->NoteSendIdle(); }
+  void OnEnd(const absl::Status& /*status*/) override {
+    calls_->NoteEnd();
+    if (has_request_) --service_.parts_.state->unary_calls;
+  }
+
+ private:
+  void Refuse(absl::string_view cause) const {
+    start_.call->Finish(absl::InvalidArgumentError(cause));
+  }
+
+  std::shared_ptr<CallHandler> Accept(const kv::v1::SharedCall& shared,
+                                      std::shared_ptr<Call> call) const {
+    const auto method = std::ranges::find(kKeyValueMethods, shared.method(), &KeyValueMethod::name);
+    if (method == kKeyValueMethods.end() || !method->may_be_shared) return nullptr;
+    Duration timeout = std::chrono::milliseconds(shared.timeout_ms());
+    if (timeout_ != Duration(0) && (timeout == Duration(0) || timeout > timeout_))
+      timeout = timeout_;
+    return std::make_shared<Handler>(service_, method - kKeyValueMethods.begin(),
+                                     ServedCall::Start{std::move(call), start_.peer, start_.guard},
+                                     timeout);
+  }
+
+  KeyValueService& service_;
+  const ServedCall::Start start_;
+  const Duration timeout_;
+  const std::shared_ptr<SharedCalls> calls_;
+  bool has_request_ = false;
 };
 
 KeyValueState::KeyValueState() : metrics({"kv_read", "kv_write", "kv_stream"}, LabelsOfCodes()) {}
@@ -200,11 +254,16 @@ KeyValueService::KeyValueService(KeyValueParts parts,
 KeyValueService::~KeyValueService() = default;
 
 absl::StatusOr<std::unique_ptr<CallHandler>> KeyValueService::Accept(const IncomingCall& incoming) {
-  const auto method = std::ranges::find(
-      kKeyValueMethods, incoming.method.substr(kKeyValuePrefix.size()), &KeyValueMethod::name);
+  const absl::string_view name = incoming.method.substr(kKeyValuePrefix.size());
+  ServedCall::Start start{incoming.call, incoming.peer,
+                          access::CallGuard::For(parts_.authorizer, incoming)};
+  if (name == "Calls")
+    return std::make_unique<SharingHandler>(*this, std::move(start), incoming.timeout);
+  const auto method = std::ranges::find(kKeyValueMethods, name, &KeyValueMethod::name);
   if (method == kKeyValueMethods.end())
     return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
-  return std::make_unique<Handler>(*this, incoming, method - kKeyValueMethods.begin());
+  return std::make_unique<Handler>(*this, method - kKeyValueMethods.begin(), std::move(start),
+                                   incoming.timeout);
 }
 
 void KeyValueService::NoteMap(int64_t time_us, uint32_t cluster_version) {

@@ -81,6 +81,7 @@ class KeyValueService : public Service {
 
  private:
   class Handler;
+  class SharingHandler;
 
   const KeyValueParts parts_;
   std::vector<std::unique_ptr<KeyValueShard>> shards_;

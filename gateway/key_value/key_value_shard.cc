@@ -41,7 +41,7 @@ void KeyValueShard::Execute(const GatewayCall& call, data::v1::Request request,
   }
   unanswered_.emplace_hint(unanswered_.end(), ++requests_, std::move(done));
   call.Execute(path_, std::move(request),
-               [this, number = requests_, incarnation](data::v1::Response response) {
+               [this, number = requests_, incarnation](data::v1::Response&& response) {
                  const client::TimingScope timing(response);
                  if (response.incarnation() == 0) response.set_incarnation(incarnation);
                  unanswered_.extract(number).mapped()(std::move(response));

@@ -6,6 +6,7 @@
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/lock_claim.h"
 #include "client/table/error_hints.h"
+#include "common/probes/rare_branches.h"
 #include "gateway/key_value/methods.h"
 
 namespace ringleader::gateway {
@@ -90,15 +91,6 @@ void WaitForLock(const CallPointer& call, const kv::v1::LockRequest& request,
   if (call->has_ended()) return;
   const std::string& name = request.lock().name();
   std::stop_source stop;
-  LockWaiters& waiters = call->shard().lock_waiters();
-  const LockWaiters::Lock lock(table.name(), name);
-  const uint64_t number = waiters.Add(lock, [call] {
-    call->Finish(absl::UnavailableError("Call again with the last place, to keep waiting."));
-  });
-  call->Follow([stop, &waiters, lock, number]() mutable {
-    waiters.Remove(lock, number);
-    stop.request_stop();
-  });
   LockOptions options{
       .term = key_value::kLockTermMin, .stop = stop.get_token(), .value = request.value()};
   if (request.has_wait_ms()) options.wait_max = std::chrono::milliseconds(request.wait_ms());
@@ -106,11 +98,22 @@ void WaitForLock(const CallPointer& call, const kv::v1::LockRequest& request,
                            .client = request.client().empty() ? "gRPC client" : request.client(),
                            .term = TermOfLock(request.term_ms())};
   if (waiter.id != 0) waiter.ticket = request.place().ticket();
-  std::make_shared<key_value::LockClaim>(call->runtime(), table, name, std::move(options))
-      ->Offer({.waiter = std::move(waiter),
-               .on_waiting = ReportWaiting(
-                   call, client::GetRequest(table.name(), *key_value::LockKey(name).item(), {})),
-               .done = std::bind_front(&SendOffer, call, LockHolding{table, name})});
+  const auto claim =
+      std::make_shared<key_value::LockClaim>(call->runtime(), table, name, std::move(options));
+  LockWaiters& waiters = call->shard().lock_waiters();
+  const LockWaiters::Lock lock(table.name(), name);
+  const auto end = [call] {
+    call->Finish(absl::UnavailableError("Call again with the last place, to keep waiting."));
+  };
+  const uint64_t number = waiters.Add(lock, {end, claim, call->Identity()});
+  call->Follow([stop, &waiters, lock, number]() mutable {
+    waiters.Remove(lock, number);
+    stop.request_stop();
+  });
+  claim->Offer({.waiter = std::move(waiter),
+                .on_waiting = ReportWaiting(
+                    call, client::GetRequest(table.name(), *key_value::LockKey(name).item(), {})),
+                .done = std::bind_front(&SendOffer, call, LockHolding{table, name})});
 }
 
 }  // namespace
@@ -154,9 +157,19 @@ void Serve(const CallPointer& call, kv::v1::UnlockRequest request) {
   const absl::StatusOr<LockHolding> holding = HoldingOf(*call, request.holding());
   if (!holding.ok()) return call->Finish(holding.status());
   call->NameBy(request);
-  holding->Free(call->runtime(),
-                request.remove() ? LockHolding::Removal::kIfPossible : LockHolding::Removal::kNone,
-                {}, FinishHoldersWrite(call, *holding, /*counts_loss=*/true));
+  const auto free = [call, held = *holding, removes = request.remove()] {
+    held.Free(call->runtime(),
+              removes ? LockHolding::Removal::kIfPossible : LockHolding::Removal::kNone, {},
+              FinishHoldersWrite(call, held, /*counts_loss=*/true));
+  };
+  const auto successor = call->shard().lock_waiters().SuccessorOf(*holding, call->Identity());
+  if (successor == nullptr) return free();
+  RARE_BRANCH("lock: its release makes the next offer");
+  successor->Succeed(*holding, [call, held = *holding, free](const OpenedTable::Written& written) {
+    const ErrorKind kind = KindOf(written.status());
+    if (kind == ErrorKind::kConditionFailed || kind == ErrorKind::kPermissionDenied) return free();
+    FinishHoldersWrite(call, held, /*counts_loss=*/true)(written);
+  });
 }
 
 }  // namespace ringleader::gateway

@@ -114,6 +114,12 @@ void ServedCall::SetId(absl::string_view identity, uint32_t attempt, bool is_bat
   is_batch_ = is_batch;
 }
 
+std::string ServedCall::Identity() const {
+  if (start_.guard == nullptr) return "trusted";
+  const absl::StatusOr<access::CallerPtr> caller = start_.guard->Authenticate("");
+  return caller.ok() ? (*caller)->identity().SerializeAsString() : "";
+}
+
 std::string ServedCall::Token() const {
   return absl::StrCat("kv:", absl::Hex(id_.high), ":", absl::Hex(id_.low));
 }

@@ -86,6 +86,8 @@ class ServedCall final : public client::BucketSender,
   void NoteSendIdle();
   void NoteEnd();
 
+  // Returns a text that is equal for two calls with the same credentials.
+  std::string Identity() const;
   GatewayCall& gateway_call() const { return *call_; }
   KeyValueState& state() const { return *state_; }
   KeyValueShard& shard() const { return shard_; }

@@ -164,13 +164,18 @@ func stream[Response any](ctx context.Context, c *Client, method string, request
 			if context.Cause(ctx) == errSilent {
 				return errSilent
 			}
-			if err == io.EOF {
-				return status.Error(codes.Unavailable, "the server has ended the stream")
-			}
-			return err
+			return errorOfStream(err)
 		})
 		if err != nil {
 			yield(nil, err)
 		}
 	}
+}
+
+// errorOfStream returns the error of a caller that has expected a further message.
+func errorOfStream(err error) error {
+	if err == io.EOF {
+		return status.Error(codes.Unavailable, "the server has ended the stream")
+	}
+	return err
 }

@@ -20,6 +20,7 @@ type channel struct {
 	openedAt time.Time
 	attempts int
 	traffic  *traffic
+	sharing  sharing
 }
 
 // servers chooses the server of each attempt. All attempts go to one of them until one fails there.

@@ -91,8 +91,8 @@ func (t *traffic) afterSilence(cancel context.CancelCauseFunc) func() {
 	})
 }
 
-// exchange makes a unary call. After the headers of its response, it lasts while any bytes arrive on the channel.
-func (c *channel) exchange(ctx context.Context, method string, request, response proto.Message, silence, limit time.Duration) error {
+// exchangeAlone makes a unary call. After the headers of its response, it lasts while any bytes arrive on the channel.
+func (c *channel) exchangeAlone(ctx context.Context, method string, request, response proto.Message, silence, limit time.Duration) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var hasHeaders atomic.Bool

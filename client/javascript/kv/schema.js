@@ -20,6 +20,7 @@ const responses = {
   Renew: "Done",
   Unlock: "Done",
   WatchLock: "WatchLockResponse",
+  Calls: "CallsResponse",
 };
 
 /** @type {Record<string, Record<number, [name: string, type: string, isRepeated?: boolean]>>} */
@@ -61,6 +62,10 @@ const messages = {
   WatchLockRequest: { 1: ["lock", "LockName"], 15: ["heartbeats", "bool"] },
   Holder: { 1: ["token", "uint64"], 2: ["value", "bytes"] },
   WatchLockResponse: { 1: ["state", "Holder"] },
+  SharedCall: { 1: ["method", "string"], 2: ["request", "bytes"], 3: ["timeoutMs", "uint32"] },
+  CallsRequest: { 1: ["calls", "SharedCall", true] },
+  CallResult: { 1: ["index", "uint32"], 2: ["code", "uint32"], 3: ["message", "string"], 4: ["response", "bytes"], 5: ["isTooLarge", "bool"] },
+  CallsResponse: { 1: ["results", "CallResult", true] },
 };
 
 module.exports = { messages, responses };

@@ -134,6 +134,7 @@ RPCS: dict[str, tuple[str, str] | None] = {
             "OpenBucket": 'bucket: "absent"',  # the cluster map shows those that exist
             "BatchGet": f'{BUCKET} keys: "a"',
             "Keep": f"{BUCKET_KEY} owner: 1",
+            "Calls": r'calls { method: "Get" request: "\n\x04toys\x12\x01a" }',
         }.items()
     },
 }
@@ -155,6 +156,7 @@ ANSWERS = {
     RELAY: "cache.v1.ToClient",
     "data.v1.Data/Execute": "data.v1.Response",
     "data.v1.Data/Exchange": "data.v1.ResponseFrame",
+    "kv.v1.KeyValue/Calls": "kv.v1.CallsResponse",
 }
 
 # The content of each operation of a native request. The table has id 1, and its stream id 2.
@@ -323,6 +325,8 @@ class MatrixTest(SecuredTest):
         if status != OK or method not in ANSWERS:
             return status
         text = protoc("decode", ANSWERS[method], answer).decode()
+        if code := re.search(r"^  code: (\d+)$", text, re.MULTILINE):
+            return int(code[1])
         if "ERROR_UNAUTHENTICATED" in text:
             return UNAUTHENTICATED
         return PERMISSION_DENIED if "ERROR_PERMISSION_DENIED" in text or '"AccessDenied"' in text else OK

@@ -290,6 +290,42 @@ class KeyValue(Grpc):
         self.unread += [self.watch(table, key, channel) for _ in range(200)]
 
 
+class SharedCalls(KeyValue):
+    """Each call travels in a stream of KeyValue.Calls. A watch does not."""
+
+    OUTCOMES = {0: "ok", 7: "denied", 8: "throttled"}
+
+    @staticmethod
+    def shared(method: str, request: bytes) -> bytes:
+        return field(1, field(1, method.rpartition("/")[2].encode()) + field(2, request))
+
+    @staticmethod
+    def result_in(response: bytes) -> dict[int, int]:
+        length_bytes = next(at for at, byte in enumerate(response[1:], 1) if byte < 0x80)
+        result: dict[int, int] = numbers_of(response[1 + length_bytes:])
+        return result
+
+    def judge(self, response: bytes) -> str:
+        return self.OUTCOMES.get(self.result_in(response).get(2, 0), "failed")
+
+    def send(self, method: str, request: bytes, timeout: int = WAIT_S) -> Call:
+        return super().send(f"{self.SERVICE}/Calls", self.shared(method, request), timeout)
+
+    def get(self, table: str, key: str) -> Call:
+        """A large value is read alone, as the response demands."""
+        call = super().get(table, key)
+        outcome, response = call.result()
+        if outcome != "ok" or not self.result_in(response).get(5):
+            return call
+        return GrpcCall(self.channel.unary_unary(f"/ringleader.{self.SERVICE}/Get").future(
+            self.key(table, key), WAIT_S, self.metadata), lambda _: "ok")
+
+    def leave_unread(self, table: str, key: str) -> None:
+        self.store(table, "shared-value", b"x" * 16_000)
+        calls = self.stalled_channel().unary_stream(f"/ringleader.{self.SERVICE}/Calls")
+        self.unread += [calls(self.shared("Get", self.key(table, "shared-value")) * 64, 5 * WAIT_S) for _ in range(30)]
+
+
 class Data(Grpc):
     OUTCOMES = {0: "ok", 4: "throttled", 15: "denied"}
 
@@ -326,4 +362,4 @@ class Data(Grpc):
         self.unread += [exchange(itertools.repeat(frame, 1), 5 * WAIT_S) for _ in range(30)]
 
 
-INTERFACES = [DynamoDb, Redis, KeyValue, Data, Console]
+INTERFACES = [DynamoDb, Redis, KeyValue, SharedCalls, Data, Console]

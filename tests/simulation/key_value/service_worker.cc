@@ -29,6 +29,12 @@ Message Parsed(const std::string& bytes) {
 
 uint64_t NumberIn(const std::string& text) { return text.empty() ? 0 : std::stoull(text); }
 
+absl::StatusOr<std::string> OnlyResultIn(const std::string& response) {
+  const kv::v1::CallResult result = Parsed<kv::v1::CallsResponse>(response).results(0);
+  if (result.code() == 0) return result.response();
+  return absl::Status(static_cast<absl::StatusCode>(result.code()), result.message());
+}
+
 }  // namespace
 
 class ServiceWorker::StreamHandler : public CallHandler {
@@ -76,10 +82,16 @@ void ServiceWorker::Ask(const char* method, Request request,
     // The retry policy of gRPC sends an attempt again unchanged, and a caller need not count.
     if (random_.Chance(0.7)) call.set_attempt(call.attempt() + 1);
   }
+  const bool is_shared = absl::string_view(method) == "Increment" && random_.Chance(0.5);
+  kv::v1::CallsRequest shared;
+  shared.add_calls()->set_method(method);
+  shared.mutable_calls(0)->set_request(request.SerializeAsString());
   calls_.Call(servers_[random_.Below(servers_.size())],
-              absl::StrCat(gateway::kKeyValuePrefix, method), request.SerializeAsString(),
+              absl::StrCat(gateway::kKeyValuePrefix, is_shared ? "Calls" : method),
+              is_shared ? shared.SerializeAsString() : request.SerializeAsString(),
               {.timeout = random_.Chance(0.1) ? milliseconds(2) : milliseconds(2000)},
-              [this, method, request, done](const absl::StatusOr<std::string>& answer) {
+              [this, method, request, done, is_shared](absl::StatusOr<std::string> answer) {
+                if (is_shared && answer.ok()) answer = OnlyResultIn(*answer);
                 if (IsDefinite(answer.status()) && !random_.Chance(0.2))
                   return answer.ok() ? done(Parsed<Response>(*answer)) : done(answer.status());
                 executor_->PostAfter(

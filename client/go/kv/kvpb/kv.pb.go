@@ -2299,6 +2299,230 @@ func (x *WatchLockResponse) GetState() *Holder {
 	return nil
 }
 
+type SharedCall struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Method        string                 `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"`                         // such as "Get"
+	Request       []byte                 `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`                       // serialized
+	TimeoutMs     uint32                 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"` // 0: only the deadline of the stream
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SharedCall) Reset() {
+	*x = SharedCall{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SharedCall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SharedCall) ProtoMessage() {}
+
+func (x *SharedCall) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SharedCall.ProtoReflect.Descriptor instead.
+func (*SharedCall) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *SharedCall) GetMethod() string {
+	if x != nil {
+		return x.Method
+	}
+	return ""
+}
+
+func (x *SharedCall) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *SharedCall) GetTimeoutMs() uint32 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
+}
+
+type CallsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Calls         []*SharedCall          `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CallsRequest) Reset() {
+	*x = CallsRequest{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallsRequest) ProtoMessage() {}
+
+func (x *CallsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallsRequest.ProtoReflect.Descriptor instead.
+func (*CallsRequest) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *CallsRequest) GetCalls() []*SharedCall {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
+type CallResult struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`                               // of the call in the request
+	Code          uint32                 `protobuf:"varint,2,opt,name=code,proto3" json:"code,omitempty"`                                 // gRPC's status
+	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`                            // of an error
+	Response      []byte                 `protobuf:"bytes,4,opt,name=response,proto3" json:"response,omitempty"`                          // serialized
+	IsTooLarge    bool                   `protobuf:"varint,5,opt,name=is_too_large,json=isTooLarge,proto3" json:"is_too_large,omitempty"` // the value of a Get exceeds 16 KiB and would delay the others, so send that call alone
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CallResult) Reset() {
+	*x = CallResult{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallResult) ProtoMessage() {}
+
+func (x *CallResult) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallResult.ProtoReflect.Descriptor instead.
+func (*CallResult) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *CallResult) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *CallResult) GetCode() uint32 {
+	if x != nil {
+		return x.Code
+	}
+	return 0
+}
+
+func (x *CallResult) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *CallResult) GetResponse() []byte {
+	if x != nil {
+		return x.Response
+	}
+	return nil
+}
+
+func (x *CallResult) GetIsTooLarge() bool {
+	if x != nil {
+		return x.IsTooLarge
+	}
+	return false
+}
+
+type CallsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Results       []*CallResult          `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CallsResponse) Reset() {
+	*x = CallsResponse{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallsResponse) ProtoMessage() {}
+
+func (x *CallsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallsResponse.ProtoReflect.Descriptor instead.
+func (*CallsResponse) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *CallsResponse) GetResults() []*CallResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
 var File_ringleader_kv_v1_kv_proto protoreflect.FileDescriptor
 
 const file_ringleader_kv_v1_kv_proto_rawDesc = "" +
@@ -2467,8 +2691,25 @@ const file_ringleader_kv_v1_kv_proto_rawDesc = "" +
 	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"C\n" +
 	"\x11WatchLockResponse\x12.\n" +
-	"\x05state\x18\x01 \x01(\v2\x18.ringleader.kv.v1.HolderR\x05state2\xcd\n" +
+	"\x05state\x18\x01 \x01(\v2\x18.ringleader.kv.v1.HolderR\x05state\"]\n" +
 	"\n" +
+	"SharedCall\x12\x16\n" +
+	"\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n" +
+	"\arequest\x18\x02 \x01(\fR\arequest\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\x03 \x01(\rR\ttimeoutMs\"B\n" +
+	"\fCallsRequest\x122\n" +
+	"\x05calls\x18\x01 \x03(\v2\x1c.ringleader.kv.v1.SharedCallR\x05calls\"\x8e\x01\n" +
+	"\n" +
+	"CallResult\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
+	"\x04code\x18\x02 \x01(\rR\x04code\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\x12\x1a\n" +
+	"\bresponse\x18\x04 \x01(\fR\bresponse\x12 \n" +
+	"\fis_too_large\x18\x05 \x01(\bR\n" +
+	"isTooLarge\"G\n" +
+	"\rCallsResponse\x126\n" +
+	"\aresults\x18\x01 \x03(\v2\x1c.ringleader.kv.v1.CallResultR\aresults2\x99\v\n" +
 	"\bKeyValue\x12W\n" +
 	"\n" +
 	"OpenBucket\x12#.ringleader.kv.v1.OpenBucketRequest\x1a$.ringleader.kv.v1.OpenBucketResponse\x12<\n" +
@@ -2489,7 +2730,8 @@ const file_ringleader_kv_v1_kv_proto_rawDesc = "" +
 	"\x04Lock\x12\x1d.ringleader.kv.v1.LockRequest\x1a\x1e.ringleader.kv.v1.LockResponse0\x01\x12?\n" +
 	"\x05Renew\x12\x1e.ringleader.kv.v1.RenewRequest\x1a\x16.ringleader.kv.v1.Done\x12A\n" +
 	"\x06Unlock\x12\x1f.ringleader.kv.v1.UnlockRequest\x1a\x16.ringleader.kv.v1.Done\x12V\n" +
-	"\tWatchLock\x12\".ringleader.kv.v1.WatchLockRequest\x1a#.ringleader.kv.v1.WatchLockResponse0\x01BI\n" +
+	"\tWatchLock\x12\".ringleader.kv.v1.WatchLockRequest\x1a#.ringleader.kv.v1.WatchLockResponse0\x01\x12J\n" +
+	"\x05Calls\x12\x1e.ringleader.kv.v1.CallsRequest\x1a\x1f.ringleader.kv.v1.CallsResponse0\x01BI\n" +
 	"\x10ringleader.kv.v1P\x01Z3ringleader.invalid/ringleader.git/client/go/kv/kvpbb\x06proto3"
 
 var (
@@ -2504,7 +2746,7 @@ func file_ringleader_kv_v1_kv_proto_rawDescGZIP() []byte {
 	return file_ringleader_kv_v1_kv_proto_rawDescData
 }
 
-var file_ringleader_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_ringleader_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_ringleader_kv_v1_kv_proto_goTypes = []any{
 	(*Call)(nil),                 // 0: ringleader.kv.v1.Call
 	(*Done)(nil),                 // 1: ringleader.kv.v1.Done
@@ -2543,6 +2785,10 @@ var file_ringleader_kv_v1_kv_proto_goTypes = []any{
 	(*WatchLockRequest)(nil),     // 34: ringleader.kv.v1.WatchLockRequest
 	(*Holder)(nil),               // 35: ringleader.kv.v1.Holder
 	(*WatchLockResponse)(nil),    // 36: ringleader.kv.v1.WatchLockResponse
+	(*SharedCall)(nil),           // 37: ringleader.kv.v1.SharedCall
+	(*CallsRequest)(nil),         // 38: ringleader.kv.v1.CallsRequest
+	(*CallResult)(nil),           // 39: ringleader.kv.v1.CallResult
+	(*CallsResponse)(nil),        // 40: ringleader.kv.v1.CallsResponse
 }
 var file_ringleader_kv_v1_kv_proto_depIdxs = []int32{
 	2,  // 0: ringleader.kv.v1.BatchGetResponse.values:type_name -> ringleader.kv.v1.Value
@@ -2570,47 +2816,51 @@ var file_ringleader_kv_v1_kv_proto_depIdxs = []int32{
 	0,  // 22: ringleader.kv.v1.UnlockRequest.call:type_name -> ringleader.kv.v1.Call
 	27, // 23: ringleader.kv.v1.WatchLockRequest.lock:type_name -> ringleader.kv.v1.LockName
 	35, // 24: ringleader.kv.v1.WatchLockResponse.state:type_name -> ringleader.kv.v1.Holder
-	4,  // 25: ringleader.kv.v1.KeyValue.OpenBucket:input_type -> ringleader.kv.v1.OpenBucketRequest
-	6,  // 26: ringleader.kv.v1.KeyValue.Get:input_type -> ringleader.kv.v1.GetRequest
-	7,  // 27: ringleader.kv.v1.KeyValue.BatchGet:input_type -> ringleader.kv.v1.BatchGetRequest
-	9,  // 28: ringleader.kv.v1.KeyValue.List:input_type -> ringleader.kv.v1.ListRequest
-	11, // 29: ringleader.kv.v1.KeyValue.Put:input_type -> ringleader.kv.v1.PutRequest
-	12, // 30: ringleader.kv.v1.KeyValue.Delete:input_type -> ringleader.kv.v1.DeleteRequest
-	13, // 31: ringleader.kv.v1.KeyValue.Increment:input_type -> ringleader.kv.v1.IncrementRequest
-	15, // 32: ringleader.kv.v1.KeyValue.Touch:input_type -> ringleader.kv.v1.TouchRequest
-	18, // 33: ringleader.kv.v1.KeyValue.Commit:input_type -> ringleader.kv.v1.CommitRequest
-	19, // 34: ringleader.kv.v1.KeyValue.BatchWrite:input_type -> ringleader.kv.v1.BatchWriteRequest
-	20, // 35: ringleader.kv.v1.KeyValue.DeletePrefix:input_type -> ringleader.kv.v1.DeletePrefixRequest
-	22, // 36: ringleader.kv.v1.KeyValue.Keep:input_type -> ringleader.kv.v1.KeepRequest
-	23, // 37: ringleader.kv.v1.KeyValue.Watch:input_type -> ringleader.kv.v1.WatchRequest
-	25, // 38: ringleader.kv.v1.KeyValue.WatchPrefix:input_type -> ringleader.kv.v1.WatchPrefixRequest
-	30, // 39: ringleader.kv.v1.KeyValue.Lock:input_type -> ringleader.kv.v1.LockRequest
-	32, // 40: ringleader.kv.v1.KeyValue.Renew:input_type -> ringleader.kv.v1.RenewRequest
-	33, // 41: ringleader.kv.v1.KeyValue.Unlock:input_type -> ringleader.kv.v1.UnlockRequest
-	34, // 42: ringleader.kv.v1.KeyValue.WatchLock:input_type -> ringleader.kv.v1.WatchLockRequest
-	5,  // 43: ringleader.kv.v1.KeyValue.OpenBucket:output_type -> ringleader.kv.v1.OpenBucketResponse
-	2,  // 44: ringleader.kv.v1.KeyValue.Get:output_type -> ringleader.kv.v1.Value
-	8,  // 45: ringleader.kv.v1.KeyValue.BatchGet:output_type -> ringleader.kv.v1.BatchGetResponse
-	10, // 46: ringleader.kv.v1.KeyValue.List:output_type -> ringleader.kv.v1.ListResponse
-	1,  // 47: ringleader.kv.v1.KeyValue.Put:output_type -> ringleader.kv.v1.Done
-	1,  // 48: ringleader.kv.v1.KeyValue.Delete:output_type -> ringleader.kv.v1.Done
-	14, // 49: ringleader.kv.v1.KeyValue.Increment:output_type -> ringleader.kv.v1.IncrementResponse
-	1,  // 50: ringleader.kv.v1.KeyValue.Touch:output_type -> ringleader.kv.v1.Done
-	1,  // 51: ringleader.kv.v1.KeyValue.Commit:output_type -> ringleader.kv.v1.Done
-	1,  // 52: ringleader.kv.v1.KeyValue.BatchWrite:output_type -> ringleader.kv.v1.Done
-	21, // 53: ringleader.kv.v1.KeyValue.DeletePrefix:output_type -> ringleader.kv.v1.DeletePrefixResponse
-	1,  // 54: ringleader.kv.v1.KeyValue.Keep:output_type -> ringleader.kv.v1.Done
-	24, // 55: ringleader.kv.v1.KeyValue.Watch:output_type -> ringleader.kv.v1.WatchResponse
-	26, // 56: ringleader.kv.v1.KeyValue.WatchPrefix:output_type -> ringleader.kv.v1.WatchPrefixResponse
-	31, // 57: ringleader.kv.v1.KeyValue.Lock:output_type -> ringleader.kv.v1.LockResponse
-	1,  // 58: ringleader.kv.v1.KeyValue.Renew:output_type -> ringleader.kv.v1.Done
-	1,  // 59: ringleader.kv.v1.KeyValue.Unlock:output_type -> ringleader.kv.v1.Done
-	36, // 60: ringleader.kv.v1.KeyValue.WatchLock:output_type -> ringleader.kv.v1.WatchLockResponse
-	43, // [43:61] is the sub-list for method output_type
-	25, // [25:43] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	37, // 25: ringleader.kv.v1.CallsRequest.calls:type_name -> ringleader.kv.v1.SharedCall
+	39, // 26: ringleader.kv.v1.CallsResponse.results:type_name -> ringleader.kv.v1.CallResult
+	4,  // 27: ringleader.kv.v1.KeyValue.OpenBucket:input_type -> ringleader.kv.v1.OpenBucketRequest
+	6,  // 28: ringleader.kv.v1.KeyValue.Get:input_type -> ringleader.kv.v1.GetRequest
+	7,  // 29: ringleader.kv.v1.KeyValue.BatchGet:input_type -> ringleader.kv.v1.BatchGetRequest
+	9,  // 30: ringleader.kv.v1.KeyValue.List:input_type -> ringleader.kv.v1.ListRequest
+	11, // 31: ringleader.kv.v1.KeyValue.Put:input_type -> ringleader.kv.v1.PutRequest
+	12, // 32: ringleader.kv.v1.KeyValue.Delete:input_type -> ringleader.kv.v1.DeleteRequest
+	13, // 33: ringleader.kv.v1.KeyValue.Increment:input_type -> ringleader.kv.v1.IncrementRequest
+	15, // 34: ringleader.kv.v1.KeyValue.Touch:input_type -> ringleader.kv.v1.TouchRequest
+	18, // 35: ringleader.kv.v1.KeyValue.Commit:input_type -> ringleader.kv.v1.CommitRequest
+	19, // 36: ringleader.kv.v1.KeyValue.BatchWrite:input_type -> ringleader.kv.v1.BatchWriteRequest
+	20, // 37: ringleader.kv.v1.KeyValue.DeletePrefix:input_type -> ringleader.kv.v1.DeletePrefixRequest
+	22, // 38: ringleader.kv.v1.KeyValue.Keep:input_type -> ringleader.kv.v1.KeepRequest
+	23, // 39: ringleader.kv.v1.KeyValue.Watch:input_type -> ringleader.kv.v1.WatchRequest
+	25, // 40: ringleader.kv.v1.KeyValue.WatchPrefix:input_type -> ringleader.kv.v1.WatchPrefixRequest
+	30, // 41: ringleader.kv.v1.KeyValue.Lock:input_type -> ringleader.kv.v1.LockRequest
+	32, // 42: ringleader.kv.v1.KeyValue.Renew:input_type -> ringleader.kv.v1.RenewRequest
+	33, // 43: ringleader.kv.v1.KeyValue.Unlock:input_type -> ringleader.kv.v1.UnlockRequest
+	34, // 44: ringleader.kv.v1.KeyValue.WatchLock:input_type -> ringleader.kv.v1.WatchLockRequest
+	38, // 45: ringleader.kv.v1.KeyValue.Calls:input_type -> ringleader.kv.v1.CallsRequest
+	5,  // 46: ringleader.kv.v1.KeyValue.OpenBucket:output_type -> ringleader.kv.v1.OpenBucketResponse
+	2,  // 47: ringleader.kv.v1.KeyValue.Get:output_type -> ringleader.kv.v1.Value
+	8,  // 48: ringleader.kv.v1.KeyValue.BatchGet:output_type -> ringleader.kv.v1.BatchGetResponse
+	10, // 49: ringleader.kv.v1.KeyValue.List:output_type -> ringleader.kv.v1.ListResponse
+	1,  // 50: ringleader.kv.v1.KeyValue.Put:output_type -> ringleader.kv.v1.Done
+	1,  // 51: ringleader.kv.v1.KeyValue.Delete:output_type -> ringleader.kv.v1.Done
+	14, // 52: ringleader.kv.v1.KeyValue.Increment:output_type -> ringleader.kv.v1.IncrementResponse
+	1,  // 53: ringleader.kv.v1.KeyValue.Touch:output_type -> ringleader.kv.v1.Done
+	1,  // 54: ringleader.kv.v1.KeyValue.Commit:output_type -> ringleader.kv.v1.Done
+	1,  // 55: ringleader.kv.v1.KeyValue.BatchWrite:output_type -> ringleader.kv.v1.Done
+	21, // 56: ringleader.kv.v1.KeyValue.DeletePrefix:output_type -> ringleader.kv.v1.DeletePrefixResponse
+	1,  // 57: ringleader.kv.v1.KeyValue.Keep:output_type -> ringleader.kv.v1.Done
+	24, // 58: ringleader.kv.v1.KeyValue.Watch:output_type -> ringleader.kv.v1.WatchResponse
+	26, // 59: ringleader.kv.v1.KeyValue.WatchPrefix:output_type -> ringleader.kv.v1.WatchPrefixResponse
+	31, // 60: ringleader.kv.v1.KeyValue.Lock:output_type -> ringleader.kv.v1.LockResponse
+	1,  // 61: ringleader.kv.v1.KeyValue.Renew:output_type -> ringleader.kv.v1.Done
+	1,  // 62: ringleader.kv.v1.KeyValue.Unlock:output_type -> ringleader.kv.v1.Done
+	36, // 63: ringleader.kv.v1.KeyValue.WatchLock:output_type -> ringleader.kv.v1.WatchLockResponse
+	40, // 64: ringleader.kv.v1.KeyValue.Calls:output_type -> ringleader.kv.v1.CallsResponse
+	46, // [46:65] is the sub-list for method output_type
+	27, // [27:46] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_ringleader_kv_v1_kv_proto_init() }
@@ -2635,7 +2885,7 @@ func file_ringleader_kv_v1_kv_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringleader_kv_v1_kv_proto_rawDesc), len(file_ringleader_kv_v1_kv_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   37,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -66,6 +66,7 @@ const (
 	KeyValue_Renew_FullMethodName        = "/ringleader.kv.v1.KeyValue/Renew"
 	KeyValue_Unlock_FullMethodName       = "/ringleader.kv.v1.KeyValue/Unlock"
 	KeyValue_WatchLock_FullMethodName    = "/ringleader.kv.v1.KeyValue/WatchLock"
+	KeyValue_Calls_FullMethodName        = "/ringleader.kv.v1.KeyValue/Calls"
 )
 
 // KeyValueClient is the client API for KeyValue service.
@@ -113,6 +114,9 @@ type KeyValueClient interface {
 	Unlock(ctx context.Context, in *UnlockRequest, opts ...grpc.CallOption) (*Done, error)
 	// Follows the holder of a lock, which makes the lock an election.
 	WatchLock(ctx context.Context, in *WatchLockRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchLockResponse], error)
+	// Carries up to 64 calls of Get, Put, Delete, Increment and Touch, which costs far less than sending each alone. They
+	// stay independent, and each result arrives as soon as it is known. The stream ends after the last one.
+	Calls(ctx context.Context, in *CallsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CallsResponse], error)
 }
 
 type keyValueClient struct {
@@ -339,6 +343,25 @@ func (c *keyValueClient) WatchLock(ctx context.Context, in *WatchLockRequest, op
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KeyValue_WatchLockClient = grpc.ServerStreamingClient[WatchLockResponse]
 
+func (c *keyValueClient) Calls(ctx context.Context, in *CallsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CallsResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[4], KeyValue_Calls_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[CallsRequest, CallsResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type KeyValue_CallsClient = grpc.ServerStreamingClient[CallsResponse]
+
 // KeyValueServer is the server API for KeyValue service.
 // All implementations must embed UnimplementedKeyValueServer
 // for forward compatibility.
@@ -384,6 +407,9 @@ type KeyValueServer interface {
 	Unlock(context.Context, *UnlockRequest) (*Done, error)
 	// Follows the holder of a lock, which makes the lock an election.
 	WatchLock(*WatchLockRequest, grpc.ServerStreamingServer[WatchLockResponse]) error
+	// Carries up to 64 calls of Get, Put, Delete, Increment and Touch, which costs far less than sending each alone. They
+	// stay independent, and each result arrives as soon as it is known. The stream ends after the last one.
+	Calls(*CallsRequest, grpc.ServerStreamingServer[CallsResponse]) error
 	mustEmbedUnimplementedKeyValueServer()
 }
 
@@ -447,6 +473,9 @@ func (UnimplementedKeyValueServer) Unlock(context.Context, *UnlockRequest) (*Don
 }
 func (UnimplementedKeyValueServer) WatchLock(*WatchLockRequest, grpc.ServerStreamingServer[WatchLockResponse]) error {
 	return status.Errorf(codes.Unimplemented, "method WatchLock not implemented")
+}
+func (UnimplementedKeyValueServer) Calls(*CallsRequest, grpc.ServerStreamingServer[CallsResponse]) error {
+	return status.Errorf(codes.Unimplemented, "method Calls not implemented")
 }
 func (UnimplementedKeyValueServer) mustEmbedUnimplementedKeyValueServer() {}
 func (UnimplementedKeyValueServer) testEmbeddedByValue()                  {}
@@ -765,6 +794,17 @@ func _KeyValue_WatchLock_Handler(srv interface{}, stream grpc.ServerStream) erro
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KeyValue_WatchLockServer = grpc.ServerStreamingServer[WatchLockResponse]
 
+func _KeyValue_Calls_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(CallsRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(KeyValueServer).Calls(m, &grpc.GenericServerStream[CallsRequest, CallsResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type KeyValue_CallsServer = grpc.ServerStreamingServer[CallsResponse]
+
 // KeyValue_ServiceDesc is the grpc.ServiceDesc for KeyValue service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -848,6 +888,11 @@ var KeyValue_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "WatchLock",
 			Handler:       _KeyValue_WatchLock_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "Calls",
+			Handler:       _KeyValue_Calls_Handler,
 			ServerStreams: true,
 		},
 	},

@@ -99,6 +99,32 @@ func TestCallsOfSingleKeys(t *testing.T) {
 	is(t, err, kv.ErrInvalid)
 }
 
+// Concurrent calls share streams, and each must still get its own result.
+func TestCallsOfManyGoroutinesKeepTheirResults(t *testing.T) {
+	ctx, _, bucket := open(t)
+	var callers sync.WaitGroup
+	for caller := range 100 {
+		callers.Add(1)
+		go func() {
+			defer callers.Done()
+			for round := range 10 {
+				key, value := fmt.Sprint(caller, "/", round), []byte(rand.Text())
+				if caller == 0 && round == 9 {
+					value = make([]byte, 100_000)
+				}
+				must(bucket.Increment(ctx, "sum", 1))
+				must(0, bucket.Put(ctx, key, value, kv.IfAbsent))
+				refused := bucket.Put(ctx, key, nil, kv.IfAbsent)
+				if !errors.Is(refused, kv.ErrConditionFailed) || !slices.Equal(must(bucket.Get(ctx, key)).Value, value) {
+					t.Errorf("%s has another value after %v", key, refused)
+				}
+			}
+		}()
+	}
+	callers.Wait()
+	equal(t, string(must(bucket.Get(ctx, "sum")).Value), "1000")
+}
+
 func TestCallsOfManyKeys(t *testing.T) {
 	ctx, _, bucket := open(t, kv.Ordered)
 	var names, listed []string

@@ -38,6 +38,32 @@ class Call(_message.Message):
     id: str
     def __init__(self, id: _Optional[str] = ..., attempt: _Optional[int] = ...) -> None: ...
 
+class CallResult(_message.Message):
+    __slots__ = ["code", "index", "is_too_large", "message", "response"]
+    CODE_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    IS_TOO_LARGE_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    RESPONSE_FIELD_NUMBER: _ClassVar[int]
+    code: int
+    index: int
+    is_too_large: bool
+    message: str
+    response: bytes
+    def __init__(self, index: _Optional[int] = ..., code: _Optional[int] = ..., message: _Optional[str] = ..., response: _Optional[bytes] = ..., is_too_large: bool = ...) -> None: ...
+
+class CallsRequest(_message.Message):
+    __slots__ = ["calls"]
+    CALLS_FIELD_NUMBER: _ClassVar[int]
+    calls: _containers.RepeatedCompositeFieldContainer[SharedCall]
+    def __init__(self, calls: _Optional[_Iterable[_Union[SharedCall, _Mapping]]] = ...) -> None: ...
+
+class CallsResponse(_message.Message):
+    __slots__ = ["results"]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    results: _containers.RepeatedCompositeFieldContainer[CallResult]
+    def __init__(self, results: _Optional[_Iterable[_Union[CallResult, _Mapping]]] = ...) -> None: ...
+
 class CommitRequest(_message.Message):
     __slots__ = ["bucket", "call", "conditions", "locks", "writes"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
@@ -269,6 +295,16 @@ class RenewRequest(_message.Message):
     holding: Holding
     term_ms: int
     def __init__(self, holding: _Optional[_Union[Holding, _Mapping]] = ..., term_ms: _Optional[int] = ...) -> None: ...
+
+class SharedCall(_message.Message):
+    __slots__ = ["method", "request", "timeout_ms"]
+    METHOD_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    method: str
+    request: bytes
+    timeout_ms: int
+    def __init__(self, method: _Optional[str] = ..., request: _Optional[bytes] = ..., timeout_ms: _Optional[int] = ...) -> None: ...
 
 class TouchRequest(_message.Message):
     __slots__ = ["bucket", "call", "key", "ttl_ms"]
