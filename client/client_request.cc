@@ -46,12 +46,13 @@ void SetNames(const Names& names, data::v1::Expressions* expressions) {
 
 template <typename Operation>
 void SetWriteOptions(const WriteOptions& options, Operation* operation) {
+  operation->set_return_values(WireReturnValues(options.return_values));
+  operation->set_return_item_on_condition_failure(options.return_item_on_condition_failure);
+  if (options.condition.empty() && options.names.empty() && options.values.empty()) return;
   data::v1::Expressions* expressions = operation->mutable_expressions();
   expressions->set_condition(options.condition);
   SetNames(options.names, expressions);
   if (!options.values.empty()) expressions->set_values(model::EncodeItem(options.values));
-  operation->set_return_values(WireReturnValues(options.return_values));
-  operation->set_return_item_on_condition_failure(options.return_item_on_condition_failure);
 }
 
 template <typename Operation>
@@ -89,12 +90,15 @@ data::v1::Request ActionRequest(const TransactionAction& action) {
       .values = action.values,
       .return_item_on_condition_failure = action.return_item_on_condition_failure};
   if (action.kind == TransactionAction::Kind::kPut) {
-    return PutRequest(action.table, action.item, options);
+    data::v1::Request put = PutRequest(action.table, action.item, options);
+    put.mutable_put()->mutable_expressions();  // a token's stored digest covers the empty message
+    return put;
   }
   if (action.kind == TransactionAction::Kind::kUpdate) {
     return UpdateRequest(action.table, action.item, action.update, options);
   }
   data::v1::Request request = DeleteRequest(action.table, action.item, options);
+  request.mutable_delete_()->mutable_expressions();
   if (action.kind == TransactionAction::Kind::kRemove) return request;
   data::v1::Check check;
   check.set_key(request.delete_().key());

@@ -204,7 +204,7 @@ void Connection::Execute(data::v1::Request request, ResponseCallback done) {
     request.set_trace_id(next_request_id_++);
     auto metered = [this, id = request.trace_id(), operation = request.operation_case(),
                     began = router_->Now(),
-                    reply = std::move(done)](data::v1::Response answer) mutable {
+                    reply = std::move(done)](data::v1::Response&& answer) mutable {
       meters_.Record(operation, answer.error(), router_->Now() - began);
       answer.set_id(id);
       reply(std::move(answer));

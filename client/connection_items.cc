@@ -31,7 +31,7 @@ void Connection::ExecuteAll(std::vector<data::v1::Request> requests,
   all->responses.resize(requests.size());
   all->deliver = std::move(done);
   for (size_t i = 0; i < requests.size(); ++i) {
-    Execute(std::move(requests[i]), [all, i](data::v1::Response response) {
+    Execute(std::move(requests[i]), [all, i](data::v1::Response&& response) {
       all->responses[i] = std::move(response);
       if (++all->count == all->responses.size()) all->deliver(std::move(all->responses));
     });
@@ -55,7 +55,7 @@ void Connection::GetAsync(absl::string_view table, const Item& key, const ReadOp
   };
   if (!cached_key.has_value()) {
     return Execute(std::move(request),
-                   [respond = std::move(respond)](data::v1::Response response) mutable {
+                   [respond = std::move(respond)](data::v1::Response&& response) mutable {
                      respond(std::move(response), false);
                    });
   }

@@ -8,6 +8,7 @@
 #include "access/call_guard.h"
 #include "access/request_authorization.h"
 #include "client/protocol/timing.h"
+#include "common/base/coding.h"
 #include "common/base/mutex.h"
 #include "common/env/executor.h"
 #include "google/protobuf/io/coded_stream.h"
@@ -128,7 +129,8 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
 
   // Answers a request that Begin has let in with `bytes`; 0 if it has not. Reads whose answers find
   // no room are to be asked again: all may come at once, and the peer not be slow.
-  void Send(data::v1::Response response, uint64_t bytes, bool is_read) {
+  void Send(const data::v1::Response& response, uint64_t bytes, bool is_read) {
+    std::string answer = response.SerializeAsString();
     bool overflow = false;
     const bool has_room = reader_ == nullptr || reader_->MakeRoom();
     {
@@ -142,15 +144,16 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
       const bool is_crowded = held_->answer_bytes > options_.all_answers_bytes_max;
       const uint64_t answers_max = options_.answers_bytes_max / (is_crowded ? 64 : 1);
       // One alone always goes: a page may be larger than a crowded server's share.
-      const uint64_t gathered = answers_bytes_ + BytesOf(response);
+      const uint64_t gathered = answers_bytes_ + answer.size() + kAnswerBytes;
       const bool is_refused = is_read && ((answers_bytes_ > 0 && gathered > answers_max) ||
                                           (!has_room && gathered > kUnreadStepBytes));
       if (is_refused) {
-        response = Full(response.id(), "too many bytes of answers wait to be sent");
+        answer =
+            Full(response.id(), "too many bytes of answers wait to be sent").SerializeAsString();
       }
-      answers_bytes_ += BytesOf(response);
-      held_->answer_bytes += BytesOf(response);
-      answers_.push_back(std::move(response));
+      answers_bytes_ += answer.size() + kAnswerBytes;
+      held_->answer_bytes += answer.size() + kAnswerBytes;
+      answers_.push_back(std::move(answer));
       // On a crowded server a refusal ends no stream for its bytes; thousands that wait do.
       const uint64_t ends_above =
           2 * options_.answers_bytes_max / (is_crowded && !is_refused ? 8 : 1);
@@ -211,20 +214,22 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
   }
 
   void SendFrame() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    data::v1::ResponseFrame frame;
+    constexpr char kResponsesTag = 0x0A;  // ResponseFrame.responses: field 1, length-delimited
+    std::string frame;
     uint64_t frame_bytes = 0;
     while (!answers_.empty() && frame_bytes < options_.frame_bytes_max) {
-      const uint64_t bytes = BytesOf(answers_.front());
+      const uint64_t bytes = answers_.front().size() + kAnswerBytes;
       frame_bytes += bytes;
       answers_bytes_ -= bytes;
       held_->answer_bytes -= bytes;
-      *frame.add_responses() = std::move(answers_.front());
+      frame.push_back(kResponsesTag);
+      PutLengthPrefixed(answers_.front(), frame);
       answers_.pop_front();
     }
     flushing_ = true;
     frame_bytes_ = frame_bytes;
     // Refused only when the call has ended: nobody waits for the answers any more.
-    if (!call_->Send(frame.SerializeAsString())) ended_ = true;
+    if (!call_->Send(std::move(frame))) ended_ = true;
   }
 
   const std::shared_ptr<Call> call_;
@@ -232,9 +237,9 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
   const std::shared_ptr<Held> held_;
   const std::unique_ptr<flow::ByteBudget::Reader> reader_;
   Mutex mutex_;
-  uint64_t frame_bytes_ ABSL_GUARDED_BY(mutex_) = 0;    // of the frame that is being sent
-  uint64_t counted_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // by `reader_`
-  std::deque<data::v1::Response> answers_ ABSL_GUARDED_BY(mutex_);
+  uint64_t frame_bytes_ ABSL_GUARDED_BY(mutex_) = 0;         // of the frame that is being sent
+  uint64_t counted_bytes_ ABSL_GUARDED_BY(mutex_) = 0;       // by `reader_`
+  std::deque<std::string> answers_ ABSL_GUARDED_BY(mutex_);  // serialized
   uint64_t answers_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t requests_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
@@ -263,6 +268,7 @@ class DataServer::ExchangeHandler : public CallHandler {
     }
     const Instant now = server_.clock_.Now();
     std::vector<DataRequest> requests;
+    requests.reserve(frame.requests().size());
     for (data::v1::Request& request : *frame.mutable_requests()) {
       const uint64_t bytes = request.ByteSizeLong() + 1;  // none is free
       if (!stream_->Begin(bytes)) {
@@ -277,11 +283,11 @@ class DataServer::ExchangeHandler : public CallHandler {
       std::shared_ptr<TableCounts> table = server_.CountsOf(request);
       requests.push_back({std::move(request), now,
                           [&server = server_, stream = stream_, bytes, operation, is_read, enters,
-                           trace_id, now, table = std::move(table)](data::v1::Response response) {
+                           trace_id, now, table = std::move(table)](data::v1::Response&& response) {
                             UnderTraceId(trace_id, response, [&] {
                               server.Record(operation, enters, is_read, table.get(), now, response);
                             });
-                            stream->Send(std::move(response), bytes, is_read);
+                            stream->Send(response, bytes, is_read);
                           }});
       requests.back().has_left = has_left_;
     }

@@ -65,7 +65,7 @@ struct DataServerOptions {
 struct DataRequest {
   data::v1::Request request;
   Instant received;
-  absl::AnyInvocable<void(data::v1::Response)> respond;
+  absl::AnyInvocable<void(data::v1::Response&&)> respond;
   bool is_timed = false;                   // a slow response from a partition gets its timing
   bool is_fill = false;                    // it has arrived on a cache session
   flow::DepartureFlag has_left = nullptr;  // set once its call has ended

@@ -47,7 +47,7 @@ struct Completion {
   absl::Status status;  // why there is no answer
 };
 
-using CompletionCallback = absl::AnyInvocable<void(Completion)>;
+using CompletionCallback = absl::AnyInvocable<void(Completion&&)>;
 
 struct ChannelOptions {
   size_t requests_max = 16384;

@@ -18,7 +18,7 @@ namespace ringleader::client {
 
 class Router;
 
-using ResponseCallback = absl::AnyInvocable<void(data::v1::Response)>;
+using ResponseCallback = absl::AnyInvocable<void(data::v1::Response&&)>;
 
 // Asks the metadata leader what is to be said of a table: ERROR_NONE, it can be used;
 // TABLE_NOT_FOUND or TABLE_IN_USE. A status: nobody could say.

@@ -110,6 +110,7 @@ void Router::TakeIncoming() {
   {
     MutexLock lock(mutex_);
     incoming.swap(incoming_);
+    incoming_.reserve(incoming.size());
   }
   for (auto& [request, done, callers] : incoming) {
     const bool is_scan_of_all = request.has_scan() && request.route().partition() == 0 &&
@@ -150,8 +151,8 @@ void Router::Release(uint64_t bytes) {
   accepted_bytes_ -= bytes;
 }
 
-void Router::Begin(data::v1::Request request, std::shared_ptr<ScanStep> step, ResponseCallback done,
-                   bool is_part, flow::Callers callers) {
+void Router::Begin(data::v1::Request&& request, std::shared_ptr<ScanStep> step,
+                   ResponseCallback done, bool is_part, flow::Callers callers) {
   auto owned = std::make_unique<Operation>();
   Operation& operation = *owned;
   operation.number = ++last_operation_;
@@ -186,7 +187,7 @@ Router::Operation* Router::Find(uint64_t number) {
 }
 
 // The one way out of the router.
-void Router::Finish(Operation& operation, data::v1::Response response) {
+void Router::Finish(Operation& operation, data::v1::Response&& response) {
   CHECK(operation.channel == nullptr) << "an attempt is still under way";
   if (operation.retry_timer != 0) executor_.Cancel(operation.retry_timer);
   if (operation.expiry != Duration(0)) expiries_.erase({operation.expiry, operation.number});

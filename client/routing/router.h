@@ -33,6 +33,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
@@ -145,10 +146,10 @@ class Router final : public RequestSender {
 
   // router.cc: the life of a request.
   void TakeIncoming();
-  void Begin(data::v1::Request request, std::shared_ptr<ScanStep> step, ResponseCallback done,
+  void Begin(data::v1::Request&& request, std::shared_ptr<ScanStep> step, ResponseCallback done,
              bool is_part = false, flow::Callers callers = {});
   void Release(uint64_t bytes);
-  void Finish(Operation& operation, data::v1::Response response);
+  void Finish(Operation& operation, data::v1::Response&& response);
   void AddTiming(const Operation& operation, data::v1::Response& response);
   void FinishWith(Operation& operation, data::v1::Error error, absl::string_view message);
   void GiveUp(Operation& operation, absl::string_view why);
@@ -176,8 +177,8 @@ class Router final : public RequestSender {
   void AskForTable(const std::string& name);
   bool PrepareWrite(Operation& operation);
   void Send(Operation& operation);
-  void Completed(uint64_t number, int attempt, Completion completion);
-  void Answered(Operation& operation, data::v1::Response response);
+  void Completed(uint64_t number, int attempt, Completion&& completion);
+  void Answered(Operation& operation, data::v1::Response&& response);
   void NoAnswer(Operation& operation, bool may_have_arrived, absl::string_view why);
   void WrongRoute(Operation& operation, const data::v1::Response& response);
   void SessionExpired(Operation& operation, data::v1::Response response);
@@ -229,7 +230,7 @@ class Router final : public RequestSender {
 
   absl::flat_hash_map<uint64_t, std::unique_ptr<Operation>> operations_;
   uint64_t last_operation_ = 0;
-  std::set<std::pair<Duration, uint64_t>> expiries_;  // when to look at which operation
+  absl::btree_set<std::pair<Duration, uint64_t>> expiries_;  // when to look at which operation
   TimerId expiry_timer_ = 0;
   Duration expiry_armed_for_{0};
   Destinations destinations_;

@@ -376,7 +376,7 @@ void Router::Send(Operation& operation) {
   if (channel == nullptr) channel = destinations_.ChannelTo(operation.target.address);
   const uint64_t id = channel->Submit(
       &request,
-      [this, number = operation.number, attempt = operation.attempts](Completion completion) {
+      [this, number = operation.number, attempt = operation.attempts](Completion&& completion) {
         Completed(number, attempt, std::move(completion));
       },
       request.has_get() ? gathering_.Wait(operation.table, map_.nodes().size()) : Duration(0));
@@ -391,7 +391,7 @@ void Router::Send(Operation& operation) {
   SetExpiry(operation, std::min(operation.deadline, now + timeout));
 }
 
-void Router::Completed(uint64_t number, int attempt, Completion completion) {
+void Router::Completed(uint64_t number, int attempt, Completion&& completion) {
   Operation* operation = Find(number);
   CHECK(operation != nullptr && operation->attempts == attempt && operation->channel != nullptr)
       << "an answer to an attempt that was given up";
@@ -419,7 +419,7 @@ void Router::Completed(uint64_t number, int attempt, Completion completion) {
            absl::StrCat(operation->target.address, ": ", completion.status.ToString()));
 }
 
-void Router::Answered(Operation& operation, data::v1::Response response) {
+void Router::Answered(Operation& operation, data::v1::Response&& response) {
   operation.last_error = response.error();
   if (response.error() != data::v1::ERROR_NONE) operation.last_message = response.message();
   operation.has_met_unchecked |= absl::StrContains(response.message(), kAwaitsCheck);

@@ -37,6 +37,10 @@ inline constexpr Feature kFirstImages{13};  // an archive that keeps one old ima
 inline constexpr Feature kLockLines{13};
 // List validates the scan of a hashed bucket. A server of 0.12 takes its page token for a key.
 inline constexpr Feature kScanStamps{13};
+// A transaction's home stages a record while it prepares, and may answer before it commits.
+inline constexpr Feature kStagedTransactions{13};
+// The request for a bucket's lease also returns its changes. A node of 0.12 would send all keys.
+inline constexpr Feature kLeasedChanges{13};
 
 }  // namespace feature
 }  // namespace ringleader

@@ -160,7 +160,7 @@ void GatewayCall::Serve(DataPath& path, data::v1::Request request, client::Respo
     if (!is_admitted) return reply(NotExecuted(asked.id(), self->IsAbandoned()));
     auto execute = [self, &path, sent = std::move(asked), later = std::move(reply)]() mutable {
       self->Execute(path, std::move(sent),
-                    [self, last = std::move(later)](data::v1::Response response) mutable {
+                    [self, last = std::move(later)](data::v1::Response&& response) mutable {
                       self->End(response.error() == data::v1::ERROR_NONE, response.ByteSizeLong(),
                                 response.has_timing() ? &response.timing() : nullptr);
                       last(std::move(response));

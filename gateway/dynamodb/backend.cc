@@ -203,7 +203,7 @@ void Backend::SendNative(data::v1::Request request, client::ResponseCallback don
 }
 
 void Backend::Send(data::v1::Request request, Callback<data::v1::Response> done) {
-  SendNative(std::move(request), [done = std::move(done)](data::v1::Response response) mutable {
+  SendNative(std::move(request), [done = std::move(done)](data::v1::Response&& response) mutable {
     DeliverResponse(std::move(response), done);
   });
 }
@@ -215,7 +215,7 @@ void Backend::SendRead(data::v1::Request request, bool is_consistent,
   data::v1::Request first = request;
   first.set_timeout_ms(kLeaderReadTimeoutMs);
   SendNative(std::move(first), [this, request = std::move(request),
-                                done = std::move(done)](data::v1::Response response) mutable {
+                                done = std::move(done)](data::v1::Response&& response) mutable {
     const bool was_held = response.throttling() == data::v1::THROTTLING_TABLE_QUEUE &&
                           (request.has_scan() || request.is_patient());
     if (!was_held && response.error() != data::v1::ERROR_UNAVAILABLE &&

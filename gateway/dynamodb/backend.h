@@ -141,7 +141,7 @@ class Backend {
  private:
   // Returns false after it has taken `done` to refuse the request.
   bool Admit(data::v1::Request& request, Callback<data::v1::Response>& done);
-  void SendNative(data::v1::Request request, absl::AnyInvocable<void(data::v1::Response)> done);
+  void SendNative(data::v1::Request request, absl::AnyInvocable<void(data::v1::Response&&)> done);
   void Send(data::v1::Request request, Callback<data::v1::Response> done);
   void SendRead(data::v1::Request request, bool is_consistent, Callback<data::v1::Response> done);
   // Repeats a read that its leader has not answered soon.

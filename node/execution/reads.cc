@@ -274,12 +274,13 @@ absl::StatusOr<data::v1::Response> ReadPage(const PageRequest& page, const Table
   return response;
 }
 
-// No cache keeps the response to a request with `wants_time`.
+// No cache keeps the response to a request with `wants_time`. That to a watch's fill stays right
+// for as long as its lease lasts.
 bool AsksForChanges(const data::v1::Request& request, const PageRequest& page) {
-  return request.wants_time() && request.query().has_since() && !page.keys.empty() &&
-         request.query().exclusive_start_key().empty() && !page.index.has_value() &&
-         !page.filter.has_value() && !page.projection.has_value() && page.limit == 0 &&
-         !page.count_only;
+  return (request.wants_time() || request.awaits_write()) && request.query().has_since() &&
+         !page.keys.empty() && request.query().exclusive_start_key().empty() &&
+         !page.index.has_value() && !page.filter.has_value() && !page.projection.has_value() &&
+         page.limit == 0 && !page.count_only;
 }
 
 // A full page ends between two log entries, so that its position covers whole entries.

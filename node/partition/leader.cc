@@ -48,7 +48,7 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
       leases_(context_, term, quiet_since, pipeline_, locks_),
       blocked_(
           context_, pipeline_, leases_.gate(),
-          [this](WaitingRequest waiting) { ExecuteWrite(std::move(waiting)); },
+          [this](WaitingRequest&& waiting) { ExecuteWrite(std::move(waiting)); },
           [this] { RunTurn(this, [this] { OpenParked(); }); }, [this] { RunTurn(this, [] {}); }),
       sender_(
           context_, pipeline_, [this] { return MakePoster(); }, [this] { AdvanceIndexes(); }),
@@ -62,6 +62,7 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
              term,
              replica_,
              pipeline_,
+             replies_,
              locks_,
              reservations_,
              leases_,
@@ -133,7 +134,7 @@ void PartitionLeader::End(const data::v1::Response& why, const data::v1::Respons
   if (pipeline_.is_proposing()) orphans_.AddUnplaced(pipeline_.TakeProposing());
 }
 
-void PartitionLeader::Write(const Turn& turn, PendingRequest pending) {
+void PartitionLeader::Write(const Turn& turn, PendingRequest&& pending) {
   WaitingRequest waiting{std::move(pending)};
   if (!context_.requests.Admit(waiting.pending, true, &waiting.bytes))
     return RefuseRequest(waiting.pending, context_.requests.NoWrites());
@@ -157,7 +158,7 @@ void PartitionLeader::FollowWrites(const Turn& /*turn*/) {
     context_.state.store().MarkDamaged(walked);
 }
 
-void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
+void PartitionLeader::ExecuteWrite(WaitingRequest&& waiting) {
   waiting.Enter(RequestStages::kCommit, context_.Now());
   if (repeats_.Answer(waiting)) return;
   AdmittedRequests& requests = context_.requests;
@@ -171,7 +172,7 @@ void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
   ExecuteItemWrite(std::move(waiting));
 }
 
-void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
+void PartitionLeader::ExecuteItemWrite(WaitingRequest&& waiting) {
   AdmittedRequests& requests = context_.requests;
   Store& store = context_.state.store();
   data::v1::Request& request = waiting.pending.request;
@@ -284,6 +285,8 @@ void PartitionLeader::ExecuteStep(WaitingRequest waiting) {
       if (sealer_.holds_writes())
         return context_.requests.AnswerWaiting(waiting, PartitionIsSplitting());
       return participant_.Prepare(std::move(waiting), *step);
+    case node::v1::TransactionStep::KIND_INSPECT:
+      return participant_.Inspect(std::move(waiting), *step);
     case node::v1::TransactionStep::KIND_RESOLVE:
       return home_.Resolve(std::move(waiting), step->attempt());
     default:
@@ -328,7 +331,8 @@ void PartitionLeader::Maintain(const Turn& turn) {
   FollowWrites(turn);
 }
 
-void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch) {
+void PartitionLeader::Dispatch(WaitingRequest&& waiting, Evaluation&& evaluation,
+                               uint64_t seen_batch) {
   AdmittedRequests& requests = context_.requests;
   if (IsFinalRefusal(waiting.pending.request.call(), evaluation.response)) {
     evaluation.kind = Evaluation::Kind::kNothing;

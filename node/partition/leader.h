@@ -71,7 +71,7 @@ class PartitionLeader {
   void End(const data::v1::Response& why, const data::v1::Response* in_flight);
 
   // Admits a write, and evaluates it when its table has its turn.
-  void Write(const Turn& turn, PendingRequest pending);
+  void Write(const Turn& turn, PendingRequest&& pending);
   // Runs the steps of expiry that the applied writes have paid for.
   void FollowWrites(const Turn& turn);
   // Proposes a table's definition if the applied one is older.
@@ -101,8 +101,8 @@ class PartitionLeader {
   StreamWatches& stream_watches() { return stream_watches_; }
 
  private:
-  void ExecuteWrite(WaitingRequest waiting);
-  void ExecuteItemWrite(WaitingRequest waiting);
+  void ExecuteWrite(WaitingRequest&& waiting);
+  void ExecuteItemWrite(WaitingRequest&& waiting);
   absl::StatusOr<Evaluation> EvaluateItemWrite(const WaitingRequest& waiting,
                                                const TableInfo& table, uint64_t* seen_batch);
   void Accept(WaitingRequest waiting);
@@ -115,7 +115,7 @@ class PartitionLeader {
   static void RunTurn(PartitionLeader* leader, absl::FunctionRef<void()> step);
   LeaderParts::Poster MakePoster();
   void AdvanceIndexes();
-  void Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch);
+  void Dispatch(WaitingRequest&& waiting, Evaluation&& evaluation, uint64_t seen_batch);
   void OpenParked();
   WritePipeline::OnProposed ProposalCallback(const std::shared_ptr<OrphanedBatches>& orphans);
   void Proposed(const Turn& turn, const absl::StatusOr<replication::LogPosition>& position);

@@ -101,7 +101,9 @@ void DataService::Dispatch(std::vector<PendingRequest> requests) {
     data::v1::Response error;
     const replication::GroupId group = Route(pending.request, &error);
     if (group != 0) {
-      by_group[group].push_back(std::move(pending));
+      std::vector<PendingRequest>& share = by_group[group];
+      if (share.empty()) share.reserve(requests.size() / by_group.size());
+      share.push_back(std::move(pending));
     } else {
       error.set_id(pending.request.id());
       pending.respond(std::move(error));

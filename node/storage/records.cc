@@ -141,7 +141,9 @@ bool SetFlags(uint8_t flags, StoredResult* result) {
 }
 
 std::string EncodeSession(const SessionRecord& session) {
-  std::string bytes(1, static_cast<char>(kRecordFormat));
+  std::string bytes;
+  bytes.reserve(32 + 8 * session.results.size());
+  bytes.push_back(static_cast<char>(kRecordFormat));
   PutFixed64(session.session, bytes);
   PutVarint(session.lowest, bytes);
   PutVarint(static_cast<uint64_t>(session.elapsed_us), bytes);

@@ -5,6 +5,7 @@
 //   03 00 attempt id, item key               Lock, shared; version 11    follows the item's token
 //   04 period (8, BE) transaction id         Receipt                     copied to both children
 //   05 attempt id                            the COMMIT step             follows its home token
+//   05 attempt id                            staged PREPARE; version 13  follows its home token
 //
 // Each value is wrapped in a StoredItem (records.h).
 #ifndef RINGLEADER_NODE_STORAGE_TRANSACTION_RECORDS_H_

@@ -35,7 +35,7 @@ class Activity {
   static constexpr Duration kSlowKept = 15 * kSlowPeriod;
   static constexpr size_t kSlowPerPeriod = 32;
 
-  using Respond = absl::AnyInvocable<void(data::v1::Response)>;
+  using Respond = absl::AnyInvocable<void(data::v1::Response&&)>;
 
   // The clock outlives the object.
   explicit Activity(const Clock& clock) : clock_(clock) {}

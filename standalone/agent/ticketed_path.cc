@@ -16,7 +16,7 @@ void TicketedPath::ExecuteFor(flow::Callers /*callers*/, data::v1::Request reque
     return;
   }
   // The endpoint repeats a failed call. This also stops the handlers from retrying at any replica.
-  if (failure_.error() != data::v1::ERROR_NONE) return done(failure_);
+  if (failure_.error() != data::v1::ERROR_NONE) return done(data::v1::Response(failure_));
   // The read outlasts the application's patience, so that the router finds unreachable nodes.
   request.clear_timeout_ms();
   if (probes_ && probed_.emplace(request.table_name(), request.table_id()).second)

@@ -27,9 +27,9 @@ void Write(const Effect& effect, EffectsWriter& writer) {
       return writer.Session(effect.session, effect.sequence, effect.lowest, result);
     }
     case EffectTag::kTable:
-      return writer.Table(effect.table);
+      return writer.Table(*effect.table);
     case EffectTag::kEra:
-      return writer.Era(effect.era);
+      return writer.Era(*effect.era);
     case EffectTag::kBoundary:
       return writer.Boundary();
     case EffectTag::kFoldRetired:

@@ -102,7 +102,8 @@ bool FairQueue::IsOverBudget(uint64_t table, const LaneKey& key) const {
          !budget_.HasRoom(table);
 }
 
-void FairQueue::Submit(Source& source, uint64_t table, uint64_t partition, WaitingRequest request) {
+void FairQueue::Submit(Source& source, uint64_t table, uint64_t partition,
+                       WaitingRequest&& request) {
   const PendingRequest& pending = request.pending;
   const client::RequestKind kind = client::KindOfRequest(pending.request);
   const bool is_write = kind == client::RequestKind::kWrite;

@@ -92,7 +92,7 @@ class FairQueue {
         report_(std::move(report)) {}
 
   // Evaluates the request now or later, or refuses it. The table 0 never waits.
-  void Submit(Source& source, uint64_t table, uint64_t partition, WaitingRequest request);
+  void Submit(Source& source, uint64_t table, uint64_t partition, WaitingRequest&& request);
   // Runs `grant`, which returns the bytes that it has read, unless the table has used up its time
   // for that. A grant cannot wait, because it must keep its place among its session's messages.
   void GrantIfTimeLeft(Source& source, uint64_t table, absl::FunctionRef<uint64_t()> grant);

@@ -49,7 +49,7 @@ void TableQueues::Track(uint64_t table, PendingRequest& pending) {
   const client::RequestKind kind = client::KindOfRequest(pending.request);
   if (kind == client::RequestKind::kJobScan || pending.request.has_read_changes()) return;
   pending.respond = [this, table, kind,
-                     respond = std::move(pending.respond)](data::v1::Response response) mutable {
+                     respond = std::move(pending.respond)](data::v1::Response&& response) mutable {
     const data::v1::Error error = response.error();
     {
       MutexLock lock(mutex_);

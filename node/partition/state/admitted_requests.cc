@@ -88,7 +88,7 @@ data::v1::Response AdmittedRequests::Throttled(absl::string_view message) const 
   return response;
 }
 
-void AdmittedRequests::Answer(Waiter& waiter, data::v1::Response response) {
+void AdmittedRequests::Answer(Waiter& waiter, data::v1::Response&& response) {
   CHECK_GT(admitted_requests_, 0u);
   --admitted_requests_;
   admitted_bytes_ -= waiter.bytes;
@@ -116,12 +116,12 @@ void AdmittedRequests::AddTiming(Waiter& waiter, data::v1::Response& response) c
 
 void AdmittedRequests::AnswerWaiting(WaitingRequest& waiting, data::v1::Response response) {
   std::vector<Waiter> waiters = waiting.TakeWaiters();
-  for (size_t i = 0; i + 1 < waiters.size(); ++i) Answer(waiters[i], response);
+  for (size_t i = 0; i + 1 < waiters.size(); ++i) Answer(waiters[i], data::v1::Response(response));
   Answer(waiters.back(), std::move(response));
 }
 
 void AdmittedRequests::AnswerAll(WriteOutcome& outcome, const data::v1::Response& response) {
-  for (Waiter& waiter : outcome.waiters) Answer(waiter, response);
+  for (Waiter& waiter : outcome.waiters) Answer(waiter, data::v1::Response(response));
   outcome.waiters.clear();
   if (outcome.observer) std::exchange(outcome.observer, nullptr)(response);
 }

@@ -28,7 +28,7 @@ using SessionSequence = std::pair<uint64_t, uint64_t>;
 struct Waiter {
   uint64_t id = 0;
   uint64_t bytes = 0;
-  absl::AnyInvocable<void(data::v1::Response)> respond;
+  absl::AnyInvocable<void(data::v1::Response&&)> respond;
   std::optional<Instant> received = {};  // none: its response gets no timing
   RequestStages stages = {};
   uint64_t table = 0;  // 0: a gateway names the subject
@@ -108,7 +108,7 @@ class AdmittedRequests {
   uint64_t size() const { return admitted_requests_; }
 
  private:
-  void Answer(Waiter& waiter, data::v1::Response response);
+  void Answer(Waiter& waiter, data::v1::Response&& response);
   void AddTiming(Waiter& waiter, data::v1::Response& response) const;
 
   const PartitionPlace& place_;

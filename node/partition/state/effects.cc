@@ -59,11 +59,13 @@ absl::StatusOr<Effect> DecodeEffect(uint8_t tag, Decoder& decoder) {
       return effect;
     }
     case EffectTag::kTable: {
-      ASSIGN_OR_RETURN(effect.table, DecodeTable(decoder.LengthPrefixed()));
+      ASSIGN_OR_RETURN(TableRecord table, DecodeTable(decoder.LengthPrefixed()));
+      effect.table = std::make_shared<const TableRecord>(std::move(table));
       return effect;
     }
     case EffectTag::kEra: {
-      ASSIGN_OR_RETURN(effect.era, DecodeEra(decoder.LengthPrefixed()));
+      ASSIGN_OR_RETURN(EraRecord era, DecodeEra(decoder.LengthPrefixed()));
+      effect.era = std::make_shared<const EraRecord>(std::move(era));
       return effect;
     }
   }

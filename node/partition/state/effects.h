@@ -26,6 +26,7 @@
 #define RINGLEADER_NODE_PARTITION_STATE_EFFECTS_H_
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -87,8 +88,9 @@ struct Effect {
   uint64_t sequence = 0;
   uint64_t lowest = 0;
   uint8_t flags = 1;  // of a session's result
-  TableRecord table;
-  EraRecord era;
+  // These are large and rare. Only an effect of their kind has one.
+  std::shared_ptr<const TableRecord> table;
+  std::shared_ptr<const EraRecord> era;
 };
 
 struct Effects {

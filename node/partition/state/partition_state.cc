@@ -129,6 +129,9 @@ absl::StatusOr<std::optional<model::KeyRange>> PartitionState::ApplySome(
     RETURN_IF_ERROR(AddEntry(entries->front(), unwritten));
     entries->remove_prefix(1);
   }
+  std::ranges::sort(unwritten.sessions);
+  unwritten.sessions.erase(std::ranges::unique(unwritten.sessions).begin(),
+                           unwritten.sessions.end());
   for (const uint64_t session : unwritten.sessions) {
     const SessionRecord* record = sessions_.Record(session);
     if (record == nullptr) {
@@ -177,7 +180,7 @@ absl::Status PartitionState::AddEffects(const Entry& entry, Unwritten& unwritten
     receipts_.Apply(effects.receipts, entry.index, place_.store.clock.Now(), unwritten.batch);
   for (const uint64_t session : sessions_.Expire(effects.elapsed_us)) {
     RARE_BRANCH("write session: it expires");
-    unwritten.sessions.insert(session);
+    unwritten.sessions.push_back(session);
   }
   return absl::OkStatus();
 }
@@ -218,17 +221,17 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
       batch.Put(IndexChangeKey(last_index_change_), value);
       break;
     case EffectTag::kSession:
-      unwritten.sessions.insert(effect.session);
+      unwritten.sessions.push_back(effect.session);
       return sessions_.Apply(effect, entry.index, unwritten.next.elapsed_us);
     case EffectTag::kTable:
-      RETURN_IF_ERROR(tables_.Apply(effect.table, batch));
+      RETURN_IF_ERROR(tables_.Apply(*effect.table, batch));
       if (place_.background != nullptr) place_.background->report_soon();
       break;
     case EffectTag::kFoldRetired:
       tables_.Fold(batch);
       break;
     case EffectTag::kEra:
-      eras_.Apply(effect.era, entry.term);
+      eras_.Apply(*effect.era, entry.term);
       if (eras_.empty()) {
         batch.Delete(ErasKey());
       } else {

@@ -122,7 +122,7 @@ class PartitionState {
   struct Unwritten {
     StoreState next;
     leveldb::WriteBatch batch;
-    std::set<uint64_t> sessions;  // changed or expired
+    std::vector<uint64_t> sessions;  // changed or expired, with repetitions
     std::optional<model::KeyRange> to_hash;
     uint64_t next_change = 0;  // the sequence of the current entry's next change
     std::string value;         // a buffer

@@ -76,19 +76,23 @@ absl::StatusOr<SessionTable::Answer> SessionTable::Find(uint64_t session, uint64
 absl::Status SessionTable::Apply(const Effect& effect, uint64_t index, int64_t elapsed_us) {
   ASSIGN_OR_RETURN(Cached* const known, Fetch(effect.session));
   Cached& record = known != nullptr ? *known : records_[effect.session];
-  if (known == nullptr) {
+  if (known == nullptr || record.elapsed_us != elapsed_us) {
+    if (known != nullptr) by_age_.erase({record.elapsed_us, effect.session});
     record.session = effect.session;
-  } else {
-    by_age_.erase({record.elapsed_us, effect.session});
+    ages_[effect.session] = record.elapsed_us = elapsed_us;
+    by_age_.emplace_hint(by_age_.end(), elapsed_us, effect.session);
   }
-  ages_[effect.session] = record.elapsed_us = elapsed_us;
-  by_age_.insert({elapsed_us, effect.session});
   record.lowest = std::max(record.lowest, effect.lowest);
   cached_bytes_ -= record.bytes;
-  for (auto old = record.results.begin(); old != record.results.end() && old->first < record.lowest;
-       old = record.results.erase(old))
-    record.bytes -= old->second.item.size();
-  StoredResult& result = record.results[effect.sequence];
+  decltype(record.results)::node_type spare;  // saves an allocation
+  while (!record.results.empty() && record.results.begin()->first < record.lowest) {
+    spare = record.results.extract(record.results.begin());
+    record.bytes -= std::exchange(spare.mapped(), {}).item.size();
+  }
+  if (!spare.empty()) spare.key() = effect.sequence;
+  StoredResult& result =
+      spare.empty() ? record.results[effect.sequence]
+                    : record.results.insert(record.results.end(), std::move(spare))->second;
   record.bytes = record.bytes - result.item.size() + effect.item.size();
   cached_bytes_ += record.bytes;
   result.item_version = index;

@@ -65,7 +65,7 @@ class TransactionState {
   size_t lock_count() const { return locks_.size() + shared_locks_.size(); }
   // Visits the locks of both kinds, each with its item's key.
   void ForEachLock(absl::FunctionRef<void(const std::string&, const HeldLock&)> visit) const;
-  // The serialized COMMIT steps by attempt.
+  // The commit records and the staged records, as serialized steps by attempt.
   const std::map<std::string, std::string, std::less<>>& commits() const { return commits_; }
   const std::optional<Periods>& receipt_periods() const { return receipt_periods_; }
 

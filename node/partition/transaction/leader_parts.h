@@ -9,6 +9,7 @@
 #include "node/partition/write/blocked_writes.h"
 #include "node/partition/write/cache_leases.h"
 #include "node/partition/write/key_reservations.h"
+#include "node/partition/write/pending_replies.h"
 
 namespace ringleader {
 
@@ -21,6 +22,7 @@ struct LeaderParts {
   replication::Term term = 0;
   const std::weak_ptr<replication::Replica>& replica;
   WritePipeline& pipeline;
+  PendingReplies& replies;
   ItemLocks& locks;
   KeyReservations& reservations;
   CacheLeases& leases;

@@ -8,7 +8,9 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "common/process/features.h"
 #include "node/partition/transaction/redis_batch.h"
+#include "node/partition/transaction/staged_records.h"
 #include "node/partition/transaction/step_sender.h"
 #include "node/storage/transaction_records.h"
 
@@ -54,6 +56,25 @@ data::v1::Response AttemptFailed(const data::v1::Response& cause) {
 }
 
 }  // namespace
+
+TransactionHome::TransactionHome(const LeaderParts& leader, TransactionParticipant& participant)
+    : leader_(leader), context_(leader.context), participant_(participant) {
+  for (const auto& [attempt, bytes] : context_.state.transactions().commits()) {
+    node::v1::TransactionStep record;
+    if (!record.ParseFromString(bytes) || !IsStaged(record)) continue;
+    Running& running = running_[attempt];
+    running.waiting.pending.request = record.caller();
+    running.waiting.slice = ReceiptSliceOf(HomeOfAttempt(attempt));
+    running.transaction = record.transaction();
+    if (!record.caller().transact_write().request_token().empty()) running.digest = record.digest();
+    running.commit.set_kind(node::v1::TransactionStep::KIND_COMMIT);
+    running.commit.set_attempt(attempt);
+    *running.commit.mutable_keys() = record.keys();
+    running.phase = Phase::kRecovering;
+    running.is_answered = running.is_staged = running.is_stalled = true;
+    if (!MUTANT("retry-passes-staged")) attempts_.insert(running.transaction);
+  }
+}
 
 void TransactionHome::Execute(WaitingRequest waiting) {
   data::v1::Request& request = waiting.pending.request;
@@ -157,14 +178,93 @@ void TransactionHome::Start(Running running) {
   running.phase = Phase::kPreparing;
   running.awaited = 0;
   running.is_tentative = false;
+  running.locked.clear();
+  running.unlocked.clear();
   running.response.Clear();
   running.commit.Clear();
   running.commit.set_kind(node::v1::TransactionStep::KIND_COMMIT);
   running.commit.set_attempt(attempt);
   *running.commit.mutable_keys() = running.prepare.keys();
+  running.is_staged = MayStage(running);
+  if (running.is_staged) {
+    RARE_BRANCH("transaction: its record is staged");
+    const node::v1::TransactionStep record = StagedRecordOf(
+        running.commit, running.waiting.pending.request, running.transaction, running.digest);
+    Evaluation staging{
+        .mutations = {{.key = CommitKey(attempt), .value = record.SerializeAsString()}}};
+    leader_.pipeline.AddMutations(staging);
+    running.staged_batch = leader_.pipeline.Building().number;
+  }
   attempts_.insert(running.transaction);
   running_.emplace(attempt, std::move(running));
   PrepareNext(attempt);
+}
+
+// A staged record costs an entry, and an abort a further one. That pays only while the home waits
+// for the disk or the network, and attempts succeed. A recovery does not know the items' sizes, so
+// no sum of them may exceed the limit.
+bool TransactionHome::MayStage(const Running& running) const {
+  return HasFeature(context_.place.registry.cluster_version(), feature::kStagedTransactions) &&
+         (running_.empty() || leader_.pipeline.overlaps()) && has_last_succeeded_ &&
+         running.contended.empty() && context_.requests.TakesWrites() &&
+         std::ranges::none_of(running.tables,
+                              [](const auto& table) { return table->schema.large_items; }) &&
+         client::CheckTransactionBytes(running.tables.size() * model::kItemBytesMax, running.limits)
+             .ok() &&
+         MayAnswerAtCommitPoint(running);
+}
+
+// A seal gives the record to a child, whose leader may decide while this one still leads.
+void TransactionHome::AnswerWhenConfirmed(const Running& running) {
+  if (leader_.pipeline.has_seal()) return;
+  const auto answer = [this, attempt = running.commit.attempt()] {
+    const auto found = running_.find(attempt);
+    if (found == running_.end() || found->second.is_answered) return;
+    // The log may have refused the staged record.
+    if (!context_.state.transactions().commits().contains(attempt) && !MUTANT("answers-unstaged"))
+      return;
+    if (!MayAnswerAtCommitPoint(found->second)) return;
+    RARE_BRANCH("transaction: it is answered before its commit record");
+    found->second.is_answered = true;
+    context_.requests.AnswerWaiting(found->second.waiting, found->second.response);
+  };
+  if (MUTANT("staged-answer-unconfirmed") || MUTANT("answers-unstaged")) return answer();
+  WriteOutcome confirmation;
+  confirmation.observer = [answer, post = leader_.make_poster()](const data::v1::Response& read) {
+    if (read.error() == data::v1::ERROR_NONE) post(answer);
+  };
+  leader_.replies.Add(std::move(confirmation), {},
+                      leader_.pipeline.Holds(running.staged_batch) ? running.staged_batch : 0);
+}
+
+void TransactionHome::Recover(const std::string& attempt) {
+  SendStep(leader_, InspectionOf(running_.at(attempt).commit), kFinishTimeout,
+           [this, attempt](const std::vector<data::v1::Response>& responses) {
+             Running& running = running_.at(attempt);
+             const Inspected found = TakeInspection(responses, running.commit);
+             running.is_stalled = found == Inspected::kUnknown;
+             if (running.is_stalled) return;
+             if (found == Inspected::kAllLocked) {
+               RARE_BRANCH("transaction: a new leader commits a staged attempt");
+               return Commit(running);
+             }
+             RARE_BRANCH("transaction: a new leader aborts a staged attempt");
+             running.response.set_error(data::v1::ERROR_UNAVAILABLE);
+             Abort(running);
+           });
+}
+
+void TransactionHome::Log(Running& running, WriteOutcome outcome, Evaluation records,
+                          void (TransactionHome::*then)(const std::string&,
+                                                        const data::v1::Response&)) {
+  running.is_stalled = !context_.requests.TakesWrites();
+  if (running.is_stalled) return;
+  outcome.observer = [this, attempt = running.commit.attempt(), then,
+                      post = leader_.make_poster()](const data::v1::Response& logged) {
+    post([this, attempt, then, logged] { (this->*then)(attempt, logged); });
+  };
+  leader_.pipeline.AddWrite(std::move(outcome), std::move(records),
+                            running.waiting.pending.request.session().lowest_outstanding());
 }
 
 // The contended keys come first, one by one in ascending order, and only they wait. An attempt thus
@@ -230,8 +330,6 @@ void TransactionHome::Prepared(const std::string& attempt) {
   const auto count = static_cast<uint64_t>(running.commit.keys_size());
   for (uint64_t i = 0; i < count; ++i) running.response.add_results()->set_id(i);
   const data::v1::Response* worst = &answers.front();
-  std::set<uint64_t> locked;
-  std::set<uint64_t> unlocked;
   size_t item_bytes = 0;
   for (const data::v1::Response& answer : answers) {
     if (RankOfPrepareError(answer.error()) > RankOfPrepareError(worst->error())) worst = &answer;
@@ -239,7 +337,8 @@ void TransactionHome::Prepared(const std::string& attempt) {
     for (const data::v1::Response& result : answer.results()) {
       if (result.id() >= count) continue;
       const int place = static_cast<int>(result.id());
-      (answer.error() == data::v1::ERROR_NONE ? locked : unlocked).insert(result.id());
+      (answer.error() == data::v1::ERROR_NONE ? running.locked : running.unlocked)
+          .insert(result.id());
       running.commit.mutable_keys(place)->set_lock_index(answer.item_version());
       item_bytes += result.item_bytes();
       *running.response.mutable_results(place) = result;
@@ -250,7 +349,7 @@ void TransactionHome::Prepared(const std::string& attempt) {
     client::MarkCanceled(&running.response);
   } else if (DecidesTransaction(worst->error())) {
     running.response = *worst;
-  } else if (locked.size() != count) {
+  } else if (running.locked.size() != count) {
     RARE_BRANCH("transaction: a participant does not answer");
     running.response = AttemptFailed(*worst);
   } else if (!fits.ok()) {
@@ -261,9 +360,11 @@ void TransactionHome::Prepared(const std::string& attempt) {
     running.response = *std::move(refusal);
   } else {
     ChargeCapacity(running);
-    return Commit(running);
+    Commit(running);
+    if (running.is_staged) AnswerWhenConfirmed(running);
+    return;
   }
-  Abort(running, locked, unlocked);
+  Abort(running);
 }
 
 // It runs again before the commit, because concurrent transactions all pass at their start.
@@ -286,9 +387,10 @@ void TransactionHome::ChargeCapacity(const Running& running) const {
 }
 
 void TransactionHome::Commit(Running& running) {
-  CHECK(running.phase == Phase::kPreparing);
   running.phase = Phase::kCommitting;
   const std::string& attempt = running.commit.attempt();
+  if (running.is_staged && MUTANT("commit-precedes-record"))
+    SendStep(leader_, running.commit, kFinishTimeout, [](const auto&) {});
   Evaluation records{.kind = Evaluation::Kind::kEffect};
   if (!MUTANT("commit-not-recorded")) {
     records.mutations.push_back(
@@ -298,13 +400,8 @@ void TransactionHome::Commit(Running& running) {
     records.mutations.push_back(ReceiptOf(running.transaction, *running.digest));
   WriteOutcome outcome{.call = CallToRecord(running.waiting.pending.request, running.response),
                        .slice = running.waiting.slice};
-  const data::v1::WriteSession& session = running.waiting.pending.request.session();
-  if (session.session() != 0) outcome.sequence = running.waiting.sequence();
-  outcome.observer = [this, attempt,
-                      post = leader_.make_poster()](const data::v1::Response& logged) {
-    post([this, attempt, logged] { Committed(attempt, logged); });
-  };
-  leader_.pipeline.AddWrite(std::move(outcome), std::move(records), session.lowest_outstanding());
+  if (running.waiting.sequence().first != 0) outcome.sequence = running.waiting.sequence();
+  Log(running, std::move(outcome), std::move(records), &TransactionHome::Committed);
   DeleteFinished();
 }
 
@@ -313,14 +410,17 @@ void TransactionHome::Committed(const std::string& attempt, const data::v1::Resp
   Running& running = running_.at(attempt);
   CHECK(running.phase == Phase::kCommitting);
   if (logged.error() != data::v1::ERROR_NONE) {
+    running.is_stalled = running.is_staged;
+    if (running.is_staged) return;
     running.response = AttemptFailed(logged);
-    return Abort(running, {}, {});
+    running.locked.clear();
+    return Abort(running);
   }
   running.phase = Phase::kCommitted;
   running.committed = context_.Now();
   CountTransaction(context_, running.response);
   SendCommit(running.commit, kFinishTimeout);
-  if (MayAnswerAtCommitPoint(running)) Conclude(attempt);
+  if (running.is_answered || MayAnswerAtCommitPoint(running)) Conclude(attempt);
 }
 
 // Global indexes and the stamps of global tables come from the participants' commits. With a single
@@ -378,9 +478,14 @@ void TransactionHome::SendCommit(node::v1::TransactionStep commit, Duration time
 
 // The answer waits for the participants that are known to hold locks, so that an immediate retry
 // does not conflict with them. It does not wait for a participant that may be down.
-void TransactionHome::Abort(Running& running, const std::set<uint64_t>& locked,
-                            const std::set<uint64_t>& unlocked) {
-  CHECK(running.phase == Phase::kPreparing || running.phase == Phase::kCommitting);
+void TransactionHome::Abort(Running& running) {
+  CHECK(running.phase != Phase::kCommitted);
+  if (running.is_staged && !MUTANT("abort-is-not-logged")) {
+    // A late PREPARE could otherwise complete the locks, and another leader would commit.
+    running.phase = Phase::kUnstaging;
+    return Log(running, {}, {.mutations = {{.key = CommitKey(running.commit.attempt())}}},
+               &TransactionHome::Unstaged);
+  }
   running.phase = Phase::kAborting;
   const std::string attempt = running.commit.attempt();
   node::v1::TransactionStep certain;
@@ -388,8 +493,10 @@ void TransactionHome::Abort(Running& running, const std::set<uint64_t>& locked,
   certain.set_attempt(attempt);
   node::v1::TransactionStep uncertain = certain;
   for (int i = 0; i < running.commit.keys_size(); ++i) {
-    if (unlocked.contains(i)) continue;
-    (locked.contains(i) ? certain : uncertain).add_keys()->set_key(running.commit.keys(i).key());
+    if (running.unlocked.contains(i)) continue;
+    (running.locked.contains(i) ? certain : uncertain)
+        .add_keys()
+        ->set_key(running.commit.keys(i).key());
   }
   if (!uncertain.keys().empty())
     SendStep(leader_, std::move(uncertain), kFinishTimeout, [](const auto&) {});
@@ -398,17 +505,25 @@ void TransactionHome::Abort(Running& running, const std::set<uint64_t>& locked,
            [this, attempt](const auto&) { Conclude(attempt); });
 }
 
+void TransactionHome::Unstaged(const std::string& attempt, const data::v1::Response& logged) {
+  Running& running = running_.at(attempt);
+  running.is_stalled = running.is_staged = logged.error() != data::v1::ERROR_NONE;
+  if (!running.is_staged) Abort(running);
+}
+
 void TransactionHome::Conclude(const std::string& attempt) {
   CHECK(running_.contains(attempt));
   Running running = std::move(running_.extract(attempt).mapped());
   const bool has_succeeded = running.response.error() == data::v1::ERROR_NONE;
   CHECK(running.phase == (has_succeeded ? Phase::kCommitted : Phase::kAborting))
       << "the answer contradicts the outcome";
+  has_last_succeeded_ = has_succeeded;
   if (TakeContendedKeys(running)) {
     RARE_BRANCH("transaction: it starts again, and waits for locks");
     return Start(std::move(running));
   }
   attempts_.erase(running.transaction);
+  if (running.is_answered) return leader_.blocked.Wake(WaitReason::kAttempt, running.transaction);
   if (running.response.error() == data::v1::ERROR_TRANSACTION_CANCELED) ChargeCapacity(running);
   if (DecidesTransaction(running.response.error())) {
     CountTransaction(context_, running.response);
@@ -423,8 +538,13 @@ void TransactionHome::Conclude(const std::string& attempt) {
 
 void TransactionHome::Resolve(WaitingRequest waiting, const std::string& attempt) {
   data::v1::Response response;
-  response.set_replayed(context_.state.transactions().commits().contains(attempt));
-  response.set_found(response.replayed() || running_.contains(attempt));
+  const bool has_record = context_.state.transactions().commits().contains(attempt);
+  const auto found = running_.find(attempt);
+  const bool is_staged = found != running_.end() && found->second.is_staged;
+  response.set_replayed(is_staged ? found->second.phase != Phase::kPreparing &&
+                                        found->second.phase != Phase::kUnstaging
+                                  : has_record);
+  response.set_found(has_record || found != running_.end());
   leader_.dispatch(std::move(waiting), Unchanging(std::move(response)), 0);
 }
 
@@ -441,9 +561,19 @@ void TransactionHome::DeleteFinished() {
 void TransactionHome::Maintain() {
   if (!finished_.empty() && WaiterElapsed(first_finished_, context_.Now()) >= kRecordDeletionDelay)
     DeleteFinished();
-  for (const auto& [attempt, running] : running_) {
+  std::vector<std::string> stalled;
+  for (auto& [attempt, running] : running_) {
+    if (std::exchange(running.is_stalled, false)) stalled.push_back(attempt);
     if (running.phase == Phase::kCommitted && !committing_.contains(attempt))
       SendCommit(running.commit, TimeToFinish(running));
+  }
+  for (const std::string& attempt : stalled) {
+    Running& running = running_.at(attempt);
+    if (running.phase == Phase::kRecovering) {
+      Recover(attempt);
+    } else {
+      running.phase == Phase::kCommitting ? Commit(running) : Abort(running);
+    }
   }
   size_t repeated = 0;
   for (const auto& [attempt, bytes] : context_.state.transactions().commits()) {
@@ -455,6 +585,8 @@ void TransactionHome::Maintain() {
     if (!commit.ParseFromString(bytes)) {
       return context_.state.store().MarkDamaged(absl::DataLossError("malformed commit record"));
     }
+    if (MUTANT("abort-is-not-logged") && IsStaged(commit)) continue;
+    CHECK(!IsStaged(commit)) << "a staged attempt is not running";
     RARE_BRANCH("transaction: a commit is repeated");
     SendCommit(std::move(commit), kFinishTimeout);
   }
@@ -462,8 +594,10 @@ void TransactionHome::Maintain() {
 
 void TransactionHome::End(const data::v1::Response& why) {
   for (auto& [attempt, running] : std::exchange(running_, {})) {
+    if (running.is_answered) continue;
     data::v1::Response response = running.phase == Phase::kCommitted ? running.response : why;
-    if (running.phase == Phase::kCommitting) {
+    if (running.phase == Phase::kCommitting ||
+        (running.is_staged && running.phase != Phase::kCommitted)) {
       response = ErrorResponse(data::v1::ERROR_UNKNOWN_OUTCOME,
                                "leadership ended before the outcome was known");
     }

@@ -404,6 +404,22 @@ void TransactionParticipant::RepeatPrepare(WaitingRequest waiting, Evaluated eva
                    evaluated.seen_batch);
 }
 
+// A lock that is not applied yet was not acknowledged either, so it may count as missing.
+void TransactionParticipant::Inspect(WaitingRequest waiting, const TransactionStep& step) {
+  data::v1::Response response;
+  uint64_t seen_batch = 0;
+  for (const node::v1::LockedKey& locked : step.keys()) {
+    const std::optional<HeldLock> lock =
+        leader_.locks.FindOf(step.attempt(), locked.key(), &seen_batch);
+    if (!lock.has_value() || lock->index == 0) continue;
+    data::v1::Response& result = *response.add_results();
+    result.set_id(locked.lock_index());
+    result.set_item_version(lock->index);
+    result.set_time_us(lock->time_us);
+  }
+  leader_.dispatch(std::move(waiting), Rejection(std::move(response)), seen_batch);
+}
+
 // Index entries and stream records are derived now, because the table may have changed since the
 // lock was taken.
 absl::Status TransactionParticipant::CommitLock(const std::string& key, int64_t commit_time_us,

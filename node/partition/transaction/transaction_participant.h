@@ -58,6 +58,7 @@ class TransactionParticipant {
   // Executes the writes that no longer wait for a reservation.
   void ResumeUnreserved();
   void Prepare(WaitingRequest waiting, const node::v1::TransactionStep& step);
+  void Inspect(WaitingRequest waiting, const node::v1::TransactionStep& step);
   // Executes a COMMIT or ABORT step.
   void Finish(WaitingRequest waiting, const node::v1::TransactionStep& step);
 

@@ -15,7 +15,7 @@ constexpr Duration kBriefLeaseWait = std::chrono::milliseconds(50);
 
 }  // namespace
 
-void BlockedWrites::Submit(const ReplicaPointer& replica, WaitingRequest waiting) {
+void BlockedWrites::Submit(const ReplicaPointer& replica, WaitingRequest&& waiting) {
   if (queue_ == nullptr) queue_ = &context_.place.queues->Of(replica->applier());
   const uint64_t table = QueuedTableOf(waiting.pending.request, context_.place.registry);
   queue_->Submit(*this, table, context_.group, std::move(waiting));
@@ -46,7 +46,7 @@ void BlockedWrites::ResumeExpired(WaitReason reason) {
   for (BlockedRequest& ended : context_.waiters.Expire(reason)) Resume(std::move(ended.request));
 }
 
-void BlockedWrites::ExecuteUnlessOver(WaitingRequest waiting) {
+void BlockedWrites::ExecuteUnlessOver(WaitingRequest&& waiting) {
   if (context_.requests.IsPastItsTime(waiting.pending))
     return context_.requests.AnswerWaiting(waiting, PastItsTime());
   execute_(std::move(waiting));

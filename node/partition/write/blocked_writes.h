@@ -28,7 +28,7 @@ class BlockedWrites final : public FairQueue::Source {
   // `execute` evaluates a write that no longer waits. `on_opening` is called by a timer when a
   // lease may have expired. `flush` proposes the writes that were evaluated.
   BlockedWrites(const ReplicaContext& context, const WritePipeline& pipeline, LeaseGate& gate,
-                std::function<void(WaitingRequest)> execute, std::function<void()> on_opening,
+                std::function<void(WaitingRequest&&)> execute, std::function<void()> on_opening,
                 std::function<void()> flush)
       : context_(context),
         pipeline_(pipeline),
@@ -42,7 +42,7 @@ class BlockedWrites final : public FairQueue::Source {
   BlockedWrites& operator=(const BlockedWrites&) = delete;
 
   // Executes a new write, now or later.
-  void Submit(const ReplicaPointer& replica, WaitingRequest waiting);
+  void Submit(const ReplicaPointer& replica, WaitingRequest&& waiting);
   void Defer(WaitingRequest waiting) {
     context_.waiters.Wait(WaitReason::kPipeline, "", {std::move(waiting)});
   }
@@ -82,12 +82,12 @@ class BlockedWrites final : public FairQueue::Source {
   void EndBriefWaits(const std::string& key);
   void NoteHolder(BlockedRequest& parked, CacheSessionId holder, Duration waited);
   void ExecuteParked(BlockedRequest parked, const Instant& now, CacheSessionId holder);
-  void ExecuteUnlessOver(WaitingRequest waiting);
+  void ExecuteUnlessOver(WaitingRequest&& waiting);
 
   const ReplicaContext context_;
   const WritePipeline& pipeline_;
   LeaseGate& gate_;
-  const std::function<void(WaitingRequest)> execute_;
+  const std::function<void(WaitingRequest&&)> execute_;
   const std::function<void()> on_opening_;
   const std::function<void()> flush_;
   const std::shared_ptr<BlockedWrites*> self_;  // timers find null after the term

@@ -350,7 +350,8 @@ LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const Ca
                      gate_.CountsOf(fill.session).keys < options.lease.session_keys_max);
   if (refusal != Refusal::kNone) return refusal;
   Store& store = context_.state.store();
-  auto response = is_query ? Read(fill.request, *table, range, store) : ReadWholeItem(*key, store);
+  auto response = is_query ? Read(fill.request, *table, range, store, &context_.state.recent_keys())
+                           : ReadWholeItem(*key, store);
   if (!response.ok()) {
     store.MarkDamaged(response.status());
     return Refusal::kOff;

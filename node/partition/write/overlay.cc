@@ -23,7 +23,7 @@ const Overlay::Version* Overlay::Find(absl::string_view key) const {
 
 void Overlay::Add(const std::string& key, uint64_t batch, std::optional<std::string> item) {
   CHECK(keys_.empty() || keys_.rbegin()->first <= batch);
-  std::deque<Version>& versions = versions_[key];
+  auto& versions = versions_[key];
   if (!versions.empty() && versions.back().batch == batch) {
     versions.back().item = std::move(item);
     return;
@@ -39,7 +39,7 @@ void Overlay::Applied(uint64_t batch) {
       const auto found = versions_.find(key);
       CHECK(found != versions_.end());
       CHECK_EQ(found->second.front().batch, keys_.begin()->first);
-      found->second.pop_front();
+      found->second.erase(found->second.begin());
       --keys_by_token_[SlotOf(key)];
       if (found->second.empty()) versions_.erase(found);
     }

@@ -11,13 +11,13 @@
 
 #include <array>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/string_view.h"
 
 namespace ringleader {
@@ -50,8 +50,9 @@ class Overlay {
   static size_t SlotOf(absl::string_view key);
 
   std::array<uint32_t, kTokenSlots + 1> keys_by_token_{};  // the last counts keys without a token
-  absl::flat_hash_map<std::string, std::deque<Version>> versions_;  // ascending by batch
-  std::map<uint64_t, std::vector<std::string>> keys_;               // that a batch wrote
+  absl::flat_hash_map<std::string, absl::InlinedVector<Version, 1>>
+      versions_;                                       // ascending by batch
+  std::map<uint64_t, std::vector<std::string>> keys_;  // that a batch wrote
 };
 
 }  // namespace ringleader

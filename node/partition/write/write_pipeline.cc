@@ -172,7 +172,7 @@ void WritePipeline::AddMutations(Evaluation& evaluation) {
   }
 }
 
-void WritePipeline::AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64_t lowest) {
+void WritePipeline::AddWrite(WriteOutcome&& outcome, Evaluation&& evaluation, uint64_t lowest) {
   CallReceipt receipt;
   // The log holds a new item once, although it is returned too.
   if (!evaluation.mutations.empty() && IsItemKey(evaluation.key()) &&
@@ -198,7 +198,8 @@ void WritePipeline::RecordAnswer(WriteOutcome outcome, data::v1::Response respon
 
 // A call's receipt also answers the copies that its router sends, so it needs no session record. A
 // returned item that is too large for a session record goes into a receipt under its sequence.
-void WritePipeline::AddOutcome(WriteOutcome outcome, const CallReceipt& receipt, uint64_t lowest) {
+void WritePipeline::AddOutcome(WriteOutcome&& outcome, const CallReceipt& receipt,
+                               uint64_t lowest) {
   Batch& batch = Building();
   const Place place(batch.number, batch.outcomes.size());
   const auto [session, sequence] = outcome.sequence;
@@ -213,6 +214,7 @@ void WritePipeline::AddOutcome(WriteOutcome outcome, const CallReceipt& receipt,
         session, sequence, lowest,
         outcome.changes ? ResultOf(outcome.response) : ResultOfNothing(outcome.response));
   }
+  if (batch.outcomes.empty()) batch.outcomes.reserve(last_outcomes_);
   batch.outcomes.push_back(std::move(outcome));
 }
 
@@ -266,6 +268,7 @@ void WritePipeline::Propose(const ReplicaPointer& replica) {
   if (seal_batch_ != 0 && building_.number != seal_batch_) return;
   if (!MayPropose(replica)) return;
   proposing_ = std::exchange(building_, Batch());
+  last_outcomes_ = proposing_.outcomes.size();
   // Every replica would permanently refuse an entry whose times go back, even if a faulty clock
   // caused it.
   last_time_us_ = NextTimeMicros();

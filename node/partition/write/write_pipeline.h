@@ -59,7 +59,7 @@ class WritePipeline {
   bool MustDefer() const;
   // Adds the mutations of a write and its receipt or session record. `lowest` is the session's
   // lowest outstanding sequence.
-  void AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64_t lowest);
+  void AddWrite(WriteOutcome&& outcome, Evaluation&& evaluation, uint64_t lowest);
   // Adds mutations that no caller waits for.
   void AddMutations(Evaluation& evaluation);
   // Makes the times of all entries that are not proposed yet later than `time_us`.
@@ -97,6 +97,7 @@ class WritePipeline {
   int64_t ElapsedMicros() const;
   // Returns true while the network or the disk limits the commits, and not the processor.
   bool overlaps() const { return spacing_.Gap().has_value(); }
+  bool has_seal() const { return seal_batch_ != 0; }
   bool is_proposing() const { return proposing_.number != 0; }
   uint64_t applied_batch() const { return applied_batch_; }
   const Instant& began() const { return began_; }
@@ -105,7 +106,7 @@ class WritePipeline {
   using Place = std::pair<uint64_t, size_t>;  // a batch's number, and a place among its outcomes
 
   // `receipt` has only the place of the item.
-  void AddOutcome(WriteOutcome outcome, const CallReceipt& receipt, uint64_t lowest);
+  void AddOutcome(WriteOutcome&& outcome, const CallReceipt& receipt, uint64_t lowest);
   // Returns true if an archive of first images has one of this item.
   bool HasFirstImage(const std::string& key);
   WriteOutcome& OutcomeAt(const Place& place);
@@ -131,11 +132,12 @@ class WritePipeline {
   std::deque<Batch> in_flight_;
   EntrySpacing spacing_;
   const std::shared_ptr<bool> has_timer_ = std::make_shared<bool>(false);
+  size_t last_outcomes_ = 0;  // of the latest proposal
   uint64_t applied_batch_ = 0;
   uint64_t seal_batch_ = 0;
   std::set<uint64_t> redefining_;  // batches that replace a table's definition
   Overlay overlay_;
-  std::map<SessionSequence, Place> attempts_;
+  absl::flat_hash_map<SessionSequence, Place> attempts_;
   absl::flat_hash_map<CallId, Place> calls_;           // the newest outcome of each
   std::map<TableProposal, uint64_t> tables_proposed_;  // batch number
 };

@@ -37,10 +37,12 @@ bool Bank::CreateTable(std::string* why_not) {
   if (!client_.has_value()) {
     client_.emplace(world_);
     random_ = world_.simulation().random().Fork();
+    has_index_ = random_->Chance(0.5);
     for (int64_t left = random_->Between(3, 8); left > 0; --left)
       accounts_.push_back(absl::StrCat("account-", left));
   }
-  const auto table = client_->CreateTable(kTable, coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES);
+  const auto table =
+      client_->CreateTable(kTable, coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES, has_index_);
   *why_not = table.status().ToString();
   has_table_ = table.ok();
   if (has_table_) std::ranges::move(client_->ShardReads(*table), std::back_inserter(shards_));
@@ -287,7 +289,7 @@ bool Bank::Check(std::string* why_not) {
   for (const char* id : kDuelIds) probes.push_back(AddById(kTable, id, "probes", 0));
   const data::v1::Response checked = client_->Execute(WriteTransaction(std::move(probes)));
   const absl::StatusOr<Items> items = ScanAll(kTable, "");
-  const absl::StatusOr<Items> entries = ScanAll(kTable, "by-balance");
+  const absl::StatusOr<Items> entries = has_index_ ? ScanAll(kTable, "by-balance") : Items();
   *why_not = absl::StrCat(checked.message(), "; ", items.status().ToString(), "; ",
                           entries.status().ToString());
   if (checked.error() != data::v1::ERROR_NONE || !items.ok() || !entries.ok()) return false;
@@ -303,8 +305,8 @@ bool Bank::Check(std::string* why_not) {
     } while (page.changes().records_size() > 0 || page.changes().split());
   }
   Items indexed = *items;
-  std::erase_if(indexed, [](const auto& item) {
-    return model::DecodeItem(item.second)->Find("balance") == nullptr;
+  std::erase_if(indexed, [this](const auto& item) {
+    return !has_index_ || model::DecodeItem(item.second)->Find("balance") == nullptr;
   });
   *why_not = indexed == *entries ? "the stream differs from the table"
                                  : "the index differs from the table";

@@ -70,6 +70,7 @@ class Bank {
   std::optional<NativeClient> client_;
   std::vector<std::string> accounts_;
   bool has_table_ = false;
+  bool has_index_ = false;  // without one, a transaction is answered before its items are written
   bool is_stopped_ = false;
   int under_way_ = 0;
   int pair_reads_ = 0;

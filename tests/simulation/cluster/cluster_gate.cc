@@ -26,12 +26,12 @@ void ClusterGate::Applying(replication::GroupId partition, absl::Span<const Entr
       if (absl::StrContains(effect.key, kRowPrefix)) continue;  // many, and in nobody's memory
       if (!effect.key.empty() && effect.key.front() != static_cast<char>(model::KeySpace::kItem))
         continue;
-      if (effect.tag == EffectTag::kTable) tables_.insert(effect.table.id);
+      if (effect.tag == EffectTag::kTable) tables_.insert(effect.table->id);
       const Change change{partition, {entry.term, entry.index}, effect.tag != EffectTag::kPut, {}};
       if (effect.tag == EffectTag::kPut || effect.tag == EffectTag::kDelete) {
         Assert(effect.key, change);
-      } else if (effect.tag == EffectTag::kTable && effect.table.phase == TablePhase::kRetired) {
-        AssertTable(effect.table.id, change);
+      } else if (effect.tag == EffectTag::kTable && effect.table->phase == TablePhase::kRetired) {
+        AssertTable(effect.table->id, change);
       }
     }
   }

@@ -97,7 +97,8 @@ data::v1::Response NativeClient::Execute(data::v1::Request request) {
 }
 
 absl::StatusOr<coordinator::v1::Table> NativeClient::CreateTable(const std::string& name,
-                                                                 coordinator::v1::StreamView view) {
+                                                                 coordinator::v1::StreamView view,
+                                                                 bool has_index) {
   coordinator::v1::CreateTableRequest create;
   create.set_name(name);
   create.mutable_schema()->mutable_partition_key()->set_name("id");
@@ -108,6 +109,7 @@ absl::StatusOr<coordinator::v1::Table> NativeClient::CreateTable(const std::stri
   coordinator::v1::KeyAttribute& key = *index.add_partition_key();
   key.set_name("balance");
   key.set_type(coordinator::v1::KEY_TYPE_NUMBER);
+  if (!has_index) create.mutable_schema()->clear_indexes();
   const auto created =
       world_.administration().Administer<coordinator::v1::TableResponse>("CreateTable", create);
   const auto is_active = [name](const client::ClusterMap& current) {

@@ -43,7 +43,8 @@ class NativeClient {
   // Waits. Creates a table with the key "id", the given stream, and the global index "by-balance".
   // Returns the table once it is active.
   absl::StatusOr<coordinator::v1::Table> CreateTable(const std::string& name,
-                                                     coordinator::v1::StreamView view);
+                                                     coordinator::v1::StreamView view,
+                                                     bool has_index = true);
   // Returns one request for each shard of the table's stream, starting at the oldest record.
   std::vector<data::v1::Request> ShardReads(const coordinator::v1::Table& table) const;
   const client::ClusterMap& map() const { return router_->map(); }

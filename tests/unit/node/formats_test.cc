@@ -123,7 +123,7 @@ TEST(FormatsTest, Effects) {
   EXPECT_EQ(effects->time_us, 1000);
   EXPECT_EQ(effects->effects[0].item, "item");
   EXPECT_EQ(effects->effects[2].sequence, 2u);
-  EXPECT_EQ(effects->effects[3].table.id, 9u);
+  EXPECT_EQ(effects->effects[3].table->id, 9u);
   writer.Session(1, 2, 1, {.item = "no", .changed_nothing = true});
   const std::string nothing = writer.Finish(1000, 10);
   EXPECT_EQ(Hex(nothing),
@@ -146,8 +146,8 @@ TEST(FormatsTest, Effects) {
             "0502"
             "0200");
   const auto decoded = DecodeEffects(eras);
-  EXPECT_EQ(decoded->effects[0].era, (EraRecord{EraChange::kOpen, {0, 1, 4095}, 2000}));
-  EXPECT_EQ(decoded->effects[1].era, (EraRecord{EraChange::kCloseAll, {}, 2000}));
+  EXPECT_EQ(*decoded->effects[0].era, (EraRecord{EraChange::kOpen, {0, 1, 4095}, 2000}));
+  EXPECT_EQ(*decoded->effects[1].era, (EraRecord{EraChange::kCloseAll, {}, 2000}));
 }
 
 // Protects old replicas from guessing: reserved and unknown tags and formats stop them.
