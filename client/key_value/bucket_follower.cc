@@ -3,6 +3,7 @@
 #include "client/errors.h"
 #include "client/key_value/bucket_prefixes.h"
 #include "common/probes/mutants.h"
+#include "common/process/features.h"
 
 namespace ringleader::key_value {
 namespace {
@@ -29,12 +30,25 @@ struct BucketFollower::Round {
   bool has_failed_page = false;
 };
 
-data::v1::Request BucketFollower::BeginRound() {
+data::v1::Request BucketFollower::BeginRound(bool has_lease) {
+  leased_scope_.reset();
   prefixes_.BeginRound();
   is_large_ |= prefixes_.size() > 1;
   small_prefix_ = is_large_ ? std::nullopt : std::optional(prefixes_.Scope());
   if (small_prefix_.has_value()) return PrefixQuery(bucket_, *small_prefix_);
-  return ProbeOf(PrefixQuery(bucket_, kLeasedPrefix));
+  if (has_lease && lease_query_.has_value()) return *lease_query_;
+  if (position_.series() != 0 && prefixes_.size() > 0 && !prefixes_.has_page_reads() &&
+      HasFeature(router_.map().cluster_version(), feature::kLeasedChanges))
+    leased_scope_ = prefixes_.Scope();
+  return lease_query_.emplace(leased_scope_.has_value()
+                                  ? ChangesOf(*leased_scope_)
+                                  : ProbeOf(PrefixQuery(bucket_, kLeasedPrefix)));
+}
+
+data::v1::Request BucketFollower::ChangesOf(const std::string& scope) const {
+  data::v1::Request request = PrefixQuery(bucket_, scope);
+  *request.mutable_query()->mutable_since() = position_;
+  return request;
 }
 
 void BucketFollower::Continue(const data::v1::Response& leased, std::function<bool()> is_unchanged,
@@ -48,6 +62,8 @@ void BucketFollower::Continue(const data::v1::Response& leased, std::function<bo
   }
   is_large_ = true;
   const auto round = std::make_shared<Round>(Round{std::move(is_unchanged), std::move(done)});
+  if (leased_scope_.has_value() && !has_work() && leased.page().position().series() != 0)
+    return TakeChanges(round, *leased_scope_, leased);
   position_.series() == 0 ? ReadChanges(round) : ReadPages(round);
 }
 
@@ -80,9 +96,8 @@ void BucketFollower::ReadChanges(const std::shared_ptr<Round>& round) {
   if (prefixes_.size() == 0) return round->done(round->bytes);
   if (++round->changes > kRoundChangesMax) return round->done(WatchIsTorn());
   const std::string scope = prefixes_.Scope();
-  data::v1::Request request = PrefixQuery(bucket_, scope);
+  data::v1::Request request = ChangesOf(scope);
   request.set_wants_time(true);
-  *request.mutable_query()->mutable_since() = position_;
   router_.Execute(std::move(request), [this, round, scope](const data::v1::Response& response) {
     TakeChanges(round, scope, response);
   });

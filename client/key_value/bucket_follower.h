@@ -10,7 +10,7 @@
 // If the node does not know the position, as after an election, all prefixes are loaded again.
 //
 // A single small prefix needs no position. The request for its lease returns all its keys, which
-// saves a round trip.
+// saves a round trip. For other prefixes, that request returns the changes.
 //
 // Threads: the connection's executor. One round is under way at a time.
 #ifndef RINGLEADER_CLIENT_KEY_VALUE_BUCKET_FOLLOWER_H_
@@ -39,7 +39,8 @@ class BucketFollower {
   WatchedPrefixes& prefixes() { return prefixes_; }
 
   // Begins a round, and returns the query with which the owner must ask for the lease.
-  data::v1::Request BeginRound();
+  // While the owner has that lease, the query stays the same.
+  data::v1::Request BeginRound(bool has_lease);
   // Takes the response to that query, and does the round's reads. `is_unchanged` returns true while
   // the lease of the previous round lasts. The owner ends the round with Commit or Fail.
   void Continue(const data::v1::Response& leased, std::function<bool()> is_unchanged,
@@ -50,6 +51,7 @@ class BucketFollower {
  private:
   struct Round;
 
+  data::v1::Request ChangesOf(const std::string& scope) const;
   void ReadPages(const std::shared_ptr<Round>& round);
   void ReadChanges(const std::shared_ptr<Round>& round);
   void TakeChanges(const std::shared_ptr<Round>& round, const std::string& scope,
@@ -60,7 +62,9 @@ class BucketFollower {
   WatchedPrefixes prefixes_;
   bool is_large_ = false;                    // it stays so
   std::optional<std::string> small_prefix_;  // that this round's lease reads
-  data::v1::ChangePosition position_;        // of the staged changes; empty if unknown
+  std::optional<std::string> leased_scope_;  // whose changes this round's lease reads
+  std::optional<data::v1::Request> lease_query_;
+  data::v1::ChangePosition position_;  // of the staged changes; empty if unknown
 };
 
 }  // namespace ringleader::key_value

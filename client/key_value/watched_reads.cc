@@ -421,7 +421,7 @@ void WatchedReads::ReadBucket(const std::string& key, const TargetPointer& targe
     if (result.ok() && target->bucket->has_work()) Hasten(key);
     reply(result);
   };
-  ReadLeased(*target, target->bucket->BeginRound(),
+  ReadLeased(*target, target->bucket->BeginRound(HasLeaseLasted(*target)),
              [this, target, end](const data::v1::Response& response) {
                if (is_closed_ || target->is_forgotten) return;
                const auto before = std::exchange(target->leased, LeasedVersion(*target));

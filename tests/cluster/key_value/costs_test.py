@@ -4,6 +4,7 @@ requests and in bytes of log."""
 import asyncio
 import contextlib
 import itertools
+import json
 import statistics
 import threading
 import time
@@ -62,7 +63,7 @@ class CostsTest(unittest.IsolatedAsyncioTestCase):
         for watch in watches:
             await await_state(watch, lambda state: state.value == b"small")
 
-    async def test_a_put_costs_one_read_for_a_thousand_prefixes(self):
+    async def test_a_put_costs_one_request_for_a_thousand_prefixes(self):
         bucket = await self.kv.bucket("prefixes", ordered=True)
         watches = [bucket.watch_prefix(f"{number}/") for number in range(1000)]
         for watch in watches:
@@ -71,11 +72,11 @@ class CostsTest(unittest.IsolatedAsyncioTestCase):
         for number in range(21):
             before = self.count('requests_total{operation="query"'), self.count("cache_fills_total")
             await bucket.put("unwatched", str(number))
-            until(lambda: self.count('requests_total{operation="query"') > before[0])
+            until(lambda: self.count("cache_fills_total") > before[1])
             reads.append(self.count('requests_total{operation="query"') - before[0])
             leases.append(self.count("cache_fills_total") - before[1])
-        self.assertEqual(statistics.median(reads), 1, reads)
-        self.assertLessEqual(statistics.median(leases), 1, leases)
+        self.assertEqual(statistics.median(reads), 0, reads)
+        self.assertEqual(statistics.median(leases), 1, leases)
         await bucket.put("7/key", "v")
         self.assertEqual(await watches[7].next(WAIT_S), ({"7/key": b"v"}, {"7/key"}))
 
@@ -132,6 +133,25 @@ class CostsTest(unittest.IsolatedAsyncioTestCase):
         await asyncio.to_thread(until, lambda: listed() == 0, listed)
         await lock.release()
         return statistics.median(sizes)
+
+    async def test_a_release_passes_the_lock_to_a_waiter_of_its_server_in_one_write(self):
+        """The stream of the table shows each write. A waiter may not be ready, so one such hand-over is enough."""
+        def states():
+            rows = self.cluster.ringctl("--output", "json", "history", "passed", "one", "--limit", "1000").stdout
+            return ["holder" in row["item"] for row in map(json.loads, rows.splitlines())]
+
+        self.cluster.ringctl("table", "create", "passed", "--key", "name:S", "--stream", "new-and-old-images")
+        lock = await self.kv.lock("one", table="passed", term=3600)
+        for _ in range(20):
+            waiter = asyncio.ensure_future(self.kv.lock("one", table="passed", term=3600))
+            await asyncio.sleep(0.5)
+            free, token = states().count(False), lock.token
+            await lock.release()
+            lock = await asyncio.wait_for(waiter, WAIT_S)
+            self.assertGreater(lock.token, token)
+            if states().count(False) == free:
+                return await lock.release()
+        self.fail("each release has left the lock free")
 
     async def test_the_log_of_a_hand_over_does_not_grow_with_the_queue(self):
         few, many = await self.log_of_a_hand_over(10), await self.log_of_a_hand_over(300)
