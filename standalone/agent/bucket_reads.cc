@@ -9,6 +9,7 @@
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/open_table.h"
+#include "client/protocol/cache_frames.h"
 #include "client/routing/incarnation.h"
 #include "model/large_items.h"
 #include "ringleader/kv/v1/kv.pb.h"
@@ -154,18 +155,38 @@ void BucketReads::ReadPrefix(const key_value::OpenedTable& bucket, TicketedPath&
   if (!query.ok()) return done({"error"});
   query->mutable_query()->set_consistency(data::v1::CONSISTENCY_LINEARIZABLE);
   const std::string name = absl::StrCat(bucket.name(), "\n", prefix);
-  if (const auto large = large_until_.find(name);
-      large != large_until_.end() && SystemClock().Now().boot < large->second)
+  const auto large = large_until_.find(name);
+  if (large != large_until_.end() && SystemClock().Now().boot < large->second)
     return done({"too_large"});
-  path.Execute(*std::move(query),
-               [this, bucket, name, reply = std::move(done)](const data::v1::Response& response) {
-                 absl::StatusOr<QueryPage> page = client::QueryPageOf(response);
-                 if (!page.ok()) return reply({"error"});
-                 if (page->last_key.empty()) return reply(AnswerOfPage(bucket, *std::move(page)));
-                 if (large_until_.size() >= kLargePrefixesMax) large_until_.clear();
-                 large_until_[name] = SystemClock().Now().boot + kLargePrefixPause;
-                 reply({"too_large"});
-               });
+  const auto take = [this, bucket, name,
+                     reply = std::move(done)](const data::v1::Response& response) {
+    reply(TakePage(bucket, name, response));
+  };
+  if (large == large_until_.end()) return path.Execute(*std::move(query), take);
+  // The lease of any query covers the whole bucket. A page that is read after the probe is
+  // therefore current for as long as the probe's ticket.
+  path.Execute(
+      key_value::ProbeOf(*query), [&path, whole = *query, take](const data::v1::Response& probe) {
+        probe.error() == data::v1::ERROR_NONE ? path.router().Execute(whole, take) : take(probe);
+      });
+}
+
+BucketReads::Answer BucketReads::TakePage(const key_value::OpenedTable& bucket,
+                                          const std::string& name,
+                                          const data::v1::Response& response) {
+  absl::StatusOr<QueryPage> page = client::QueryPageOf(response);
+  if (!page.ok()) return {"error"};
+  if (large_until_.size() >= kLargePrefixesMax) large_until_.clear();
+  if (!page->last_key.empty()) {
+    large_until_[name] = SystemClock().Now().boot + kLargePrefixPause;
+    return {"too_large"};
+  }
+  if (response.page().ByteSizeLong() > client::kCachedPageBytesMax) {
+    large_until_[name] = Duration(0);
+  } else {
+    large_until_.erase(name);
+  }
+  return AnswerOfPage(bucket, *std::move(page));
 }
 
 }  // namespace ringleader::agent

@@ -37,8 +37,11 @@ class BucketReads {
   void ReadPrefix(const key_value::OpenedTable& bucket, TicketedPath& path,
                   const std::string& prefix, Done done);
 
-  // By bucket and prefix: until when it counts as larger than a page. A server must read such a
-  // prefix, so a read here would only double the work.
+  Answer TakePage(const key_value::OpenedTable& bucket, const std::string& name,
+                  const data::v1::Response& response);
+
+  // By bucket and prefix: those that the cache cannot hold, and until when each counts as larger
+  // than a page. A server must read such a prefix, so a read here would only double the work.
   std::map<std::string, Duration> large_until_;
 };
 

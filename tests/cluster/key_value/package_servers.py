@@ -170,6 +170,16 @@ class Caching(ServedScenario):
         self.assertIn(f'ringleader_sdk_cache_reads_total{{result="hit"}} {client.statistics()["hits"]}\n',
                       client.prometheus())
 
+    def test_a_prefix_too_large_for_a_lease_of_its_own_is_a_hit_too(self) -> None:
+        client, bucket = self.cached()
+        values = {f"p/{number}": "v" * 30_000 for number in range(10)}
+        self.bucket.batch_write(puts=values)
+        for key in ("p/0", "p/new"):
+            await_hit(client, lambda: bucket.entries(prefix="p/") == values, True)
+            values[key] = "changed"
+            self.bucket.put(key=key, value="changed")
+            self.assertTrue(bucket.entries(prefix="p/") == values)
+
     def test_no_hit_outlives_its_value(self) -> None:
         client, bucket = self.cached()
         reads = (lambda: value_of(bucket.get(key="k")), lambda: value_of(bucket.batch_get(keys=["k"])[0]),
