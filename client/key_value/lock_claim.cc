@@ -311,7 +311,8 @@ bool LockClaim::MaySucceed(const LockHolding& holding) const {
          seen_->record.holder == holding.holder && seen_->record.fence != 0;
 }
 
-// The errors of the releasing client are not those of the waiter, who only looks again.
+// The errors of the releasing client are not those of the waiter, who only looks again. A repeated
+// release may succeed by the receipt of an earlier write. Nobody can accept the offer then.
 void LockClaim::Succeed(const LockHolding& holding, Callback<WriteResult> released) {
   ++step_;
   WatchItem(false);

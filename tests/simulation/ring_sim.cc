@@ -36,6 +36,7 @@
 #include "tests/simulation/cluster/damage_run.h"
 #include "tests/simulation/cluster/deposed_run.h"
 #include "tests/simulation/cluster/disk_run.h"
+#include "tests/simulation/cluster/transactions_run.h"
 #include "tests/simulation/gateways/gateway_run.h"
 #include "tests/simulation/key_value/key_value_run.h"
 #include "tests/simulation/raft/raft_run.h"
@@ -47,8 +48,9 @@ namespace ringleader::simulation {
 namespace {
 
 std::vector<std::string> WorldNames() {
-  return {"cluster", "raft", "gateways",  "large",   "elastic", "regions", "volume", "deposed",
-          "damage",  "sick", "key-value", "upgrade", "disk",    "growth",  "copies", "clones"};
+  return {"cluster", "raft",    "gateways", "large",  "elastic",     "regions",
+          "volume",  "deposed", "damage",   "sick",   "key-value",   "upgrade",
+          "disk",    "growth",  "copies",   "clones", "transactions"};
 }
 
 struct Words {
@@ -82,8 +84,8 @@ void Define(OptionSet& options, Words& words) {
                              "heavy writer on slow disks, restores under deposed leaders, "
                              "a bad block on every replica, one machine or link that stays sick, "
                              "watches and locks, an upgrade from a released cluster version, "
-                             "requests that wait for the disk, copies of data directories, or a "
-                             "clone at the same addresses"},
+                             "requests that wait for the disk, copies of data directories, a "
+                             "clone at the same addresses, or faults within a transaction"},
                     WorldNames(), &words.world);
   options.AddChoice(
       {.name = "layout",
@@ -154,18 +156,19 @@ RunResult Run(const Words& words, uint64_t seed) {
   const SickLayout layout = words.layout == "machines" ? SickLayout::kMachines
                             : words.layout == "zones"  ? SickLayout::kZones
                                                        : SickLayout::kHosts;
-  RunResult result = words.world == "raft"        ? RunSeed(seed)
-                     : words.world == "gateways"  ? RunGateways(seed)
-                     : words.world == "regions"   ? RunRegions(seed)
-                     : words.world == "damage"    ? RunDamagedReplicas(seed)
-                     : words.world == "copies"    ? RunCopies(seed)
-                     : words.world == "clones"    ? RunClones(seed)
-                     : words.world == "disk"      ? RunParkedRequests(seed)
-                     : words.world == "deposed"   ? RunDeposedLeaders(seed)
-                     : words.world == "sick"      ? RunSickMachine(seed, layout)
-                     : words.world == "key-value" ? RunKeyValue(seed)
-                     : words.world == "large"     ? RunLargeCluster(seed)
-                                                  : RunCluster(seed, options);
+  RunResult result = words.world == "raft"           ? RunSeed(seed)
+                     : words.world == "gateways"     ? RunGateways(seed)
+                     : words.world == "regions"      ? RunRegions(seed)
+                     : words.world == "damage"       ? RunDamagedReplicas(seed)
+                     : words.world == "copies"       ? RunCopies(seed)
+                     : words.world == "clones"       ? RunClones(seed)
+                     : words.world == "transactions" ? RunStruckTransactions(seed)
+                     : words.world == "disk"         ? RunParkedRequests(seed)
+                     : words.world == "deposed"      ? RunDeposedLeaders(seed)
+                     : words.world == "sick"         ? RunSickMachine(seed, layout)
+                     : words.world == "key-value"    ? RunKeyValue(seed)
+                     : words.world == "large"        ? RunLargeCluster(seed)
+                                                     : RunCluster(seed, options);
   for (const auto& [name, times] : rare_branches::Counts()) {
     result.counts[absl::StrCat("branch: ", name)] = times - before.at(name);
   }

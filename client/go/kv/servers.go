@@ -3,6 +3,7 @@ package kv
 import (
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -25,8 +26,9 @@ type channel struct {
 
 // servers chooses the server of each attempt. All attempts go to one of them until one fails there.
 type servers struct {
-	addresses []string
-	security  *security
+	addresses  []string
+	security   *security
+	aloneUntil atomic.Int64 // see sharing
 
 	mutex    sync.Mutex // also guards channel.attempts
 	channels []*channel // by address; a channel that is not here is retired
@@ -64,7 +66,7 @@ func (s *servers) take() (*channel, error) {
 			return nil, failure(ErrInvalid, "%s: %v", address, err)
 		}
 		s.channels[s.current] = &channel{ClientConn: connection, index: s.current, address: address, openedAt: time.Now(),
-			traffic: counted}
+			traffic: counted, sharing: sharing{aloneUntil: &s.aloneUntil}}
 	}
 	taken := s.channels[s.current]
 	taken.attempts++

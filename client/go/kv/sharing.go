@@ -20,8 +20,9 @@ import (
 
 const (
 	sharedCallsMax = 64
-	sharedBytesMax = 4 << 10 // of one request
-	sharesFrom     = 4       // calls in flight; fewer gain nothing
+	sharedBytesMax = 4 << 10  // of one request
+	groupBytesMax  = 16 << 10 // a slow link must carry it within an attempt
+	sharesFrom     = 4        // calls in flight; fewer gain nothing
 	// After a failed stream or a large value, the calls go alone for this long.
 	alonePause = 3 * time.Second
 )
@@ -32,7 +33,7 @@ var sharedMethods = []string{kvpb.KeyValue_Get_FullMethodName, kvpb.KeyValue_Put
 // sharing lets the concurrent calls of a channel travel in one stream of KeyValue.Calls, without waiting for a timer.
 type sharing struct {
 	inFlight   atomic.Int64
-	aloneUntil atomic.Int64 // since processBegan
+	aloneUntil *atomic.Int64 // since processBegan; it outlasts a channel that is replaced
 	mutex      sync.Mutex
 	gathering  *group
 }
@@ -43,6 +44,7 @@ type group struct {
 	silence time.Duration
 	request kvpb.CallsRequest
 	results []chan outcome
+	bytes   int
 	waiting atomic.Int64 // the callers that have not left; the stream counts as one until it is sent
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -114,7 +116,8 @@ func (c *channel) join(call *kvpb.SharedCall, headers metadata.MD, silence time.
 	c.sharing.mutex.Lock()
 	defer c.sharing.mutex.Unlock()
 	g := c.sharing.gathering
-	if g == nil || len(g.results) == sharedCallsMax || g.silence != silence || !maps.EqualFunc(g.headers, headers, slices.Equal) {
+	if g == nil || len(g.results) == sharedCallsMax || g.bytes+len(call.Request) > groupBytesMax ||
+		g.silence != silence || !maps.EqualFunc(g.headers, headers, slices.Equal) {
 		g = &group{headers: headers, silence: silence}
 		g.ctx, g.cancel = context.WithCancelCause(metadata.NewOutgoingContext(context.Background(), headers))
 		g.waiting.Store(1)
@@ -122,6 +125,7 @@ func (c *channel) join(call *kvpb.SharedCall, headers metadata.MD, silence time.
 		go c.sendGroup(g)
 	}
 	g.request.Calls, g.results = append(g.request.Calls, call), append(g.results, result)
+	g.bytes += len(call.Request)
 	g.waiting.Add(1)
 	return g, result
 }
@@ -140,10 +144,13 @@ func (c *channel) sendGroup(g *group) {
 		err = errSilent
 	}
 	for _, result := range g.results {
-		if result != nil {
-			c.sharing.pause()
-			result <- outcome{err: err}
+		if result == nil {
+			continue
 		}
+		if context.Cause(g.ctx) != context.Canceled {
+			c.sharing.pause()
+		}
+		result <- outcome{err: err}
 	}
 }
 

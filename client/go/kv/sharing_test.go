@@ -63,4 +63,20 @@ func TestTheStreamEndsWhenItsLastCallerLeaves(t *testing.T) {
 	if (<-result).err == nil {
 		t.Fatal("the call has a result")
 	}
+	equal(t, []int64{bucket.client.servers.aloneUntil.Load()}, 0)
+}
+
+func TestAStreamCarriesOnlyWhatASlowLinkTakesInTime(t *testing.T) {
+	_, bucket := crowded(t, nil)
+	channel := must(bucket.client.servers.take())
+	defer bucket.client.servers.giveBack(channel)
+	full := &group{silence: time.Hour, bytes: groupBytesMax}
+	channel.sharing.gathering = full
+	joined, result := channel.join(&kvpb.SharedCall{Method: "Get", Request: []byte{0}}, nil, time.Hour)
+	if <-result; joined == full {
+		t.Fatal("the call has joined a full group")
+	}
+	if bucket.client.servers.aloneUntil.Load() == 0 {
+		t.Fatal("the failure of a stream has not reached the client's other channels")
+	}
 }

@@ -34,8 +34,10 @@ Inspected TakeInspection(const std::vector<data::v1::Response>& responses,
                          TransactionStep& commit) {
   int locks = 0;
   for (const data::v1::Response& response : responses) {
-    if (response.error() != data::v1::ERROR_NONE && !MUTANT("recovery-aborts-unanswered"))
-      return Inspected::kUnknown;
+    const bool is_answered =
+        response.error() == data::v1::ERROR_NONE || MUTANT("recovery-aborts-unanswered");
+    if (is_answered && !response.found())
+      return MUTANT("recovery-commits-a-part") ? Inspected::kAllLocked : Inspected::kNotAllLocked;
     for (const data::v1::Response& lock : response.results()) {
       if (std::cmp_greater_equal(lock.id(), commit.keys_size())) return Inspected::kUnknown;
       commit.mutable_keys(static_cast<int>(lock.id()))->set_lock_index(lock.item_version());
@@ -43,9 +45,7 @@ Inspected TakeInspection(const std::vector<data::v1::Response>& responses,
       ++locks;
     }
   }
-  return locks == commit.keys_size() || MUTANT("recovery-commits-a-part")
-             ? Inspected::kAllLocked
-             : Inspected::kNotAllLocked;
+  return locks == commit.keys_size() ? Inspected::kAllLocked : Inspected::kUnknown;
 }
 
 }  // namespace ringleader

@@ -257,7 +257,9 @@ void TransactionHome::Recover(const std::string& attempt) {
 void TransactionHome::Log(Running& running, WriteOutcome outcome, Evaluation records,
                           void (TransactionHome::*then)(const std::string&,
                                                         const data::v1::Response&)) {
-  running.is_stalled = !context_.requests.TakesWrites();
+  // An abort may use the reserve of a full disk, because it frees locks in other partitions.
+  running.is_stalled = running.phase == Phase::kUnstaging ? !context_.requests.TakesDeletes()
+                                                          : !context_.requests.TakesWrites();
   if (running.is_stalled) return;
   outcome.observer = [this, attempt = running.commit.attempt(), then,
                       post = leader_.make_poster()](const data::v1::Response& logged) {

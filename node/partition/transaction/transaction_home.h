@@ -11,8 +11,8 @@
 //      replaced that record or its deletion is applied. Before that, none of its locks is released,
 //      and its caller gets no error but UNKNOWN_OUTCOME.
 //   5. A caller gets a success after the commit record, or else once the staged record and all
-//   locks
-//      are durable and the leadership was confirmed after the locks. Any later leader finds them.
+//      locks are durable and the leadership was confirmed after the locks. Any later leader finds
+//      them.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_TRANSACTION_TRANSACTION_HOME_H_

@@ -404,7 +404,8 @@ void TransactionParticipant::RepeatPrepare(WaitingRequest waiting, Evaluated eva
                    evaluated.seen_batch);
 }
 
-// A lock that is not applied yet was not acknowledged either, so it may count as missing.
+// A lock that is not applied yet was not acknowledged either, so it may count as missing. A step
+// has no write session, whose record of this response would lack the results.
 void TransactionParticipant::Inspect(WaitingRequest waiting, const TransactionStep& step) {
   data::v1::Response response;
   uint64_t seen_batch = 0;
@@ -417,6 +418,7 @@ void TransactionParticipant::Inspect(WaitingRequest waiting, const TransactionSt
     result.set_item_version(lock->index);
     result.set_time_us(lock->time_us);
   }
+  response.set_found(response.results_size() == step.keys_size());
   leader_.dispatch(std::move(waiting), Rejection(std::move(response)), seen_batch);
 }
 

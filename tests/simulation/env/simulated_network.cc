@@ -129,6 +129,7 @@ class SimulatedCall : public Call {
       world_.End(connection_, kClient, status);
       world_.EndServer(connection_, absl::CancelledError("the caller cancelled"));
     } else if (side_ == kClient) {
+      if (connection_->breaking) return;  // the end of a stream does not pass a lost message
       world_.AfterMessages(connection_, kServer, [&world = world_, connection = connection_] {
         world.Deliver(connection, kServer,
                       [connection] { connection->sides[kServer].handler->OnPeerFinished(); });

@@ -150,10 +150,18 @@ void ServiceWorker::CompareAndSet() {
     put.set_value(absl::StrCat(next));
     put.set_if_version(old->version());
     Record(Kind::kTried, next);
-    Ask<kv::v1::Done>("Put", put, [this, next](const auto& written) {
+    const auto record = [this, next](const auto& written) {
       Record(written.ok() ? Kind::kAdded : Kind::kRefused, next);
       Later(2000, &ServiceWorker::CompareAndSet);
-    });
+    };
+    if (random_.Chance(0.5)) return Ask<kv::v1::Done>("Put", put, record);
+    kv::v1::CommitRequest commit;
+    commit.set_bucket(put.bucket());
+    commit.add_conditions()->set_key(put.key());
+    commit.mutable_conditions(0)->set_version(put.if_version());
+    commit.add_writes()->set_key(put.key());
+    commit.mutable_writes(0)->set_value(put.value());
+    Ask<kv::v1::Done>("Commit", commit, record);
   });
 }
 

@@ -92,6 +92,8 @@ def main():
     suite.run_twice("copies", first)
     suite.run("clones", first, first + (last - first) // 6)
     suite.run_twice("clones", first)
+    suite.run("transactions", first, first + (last - first) // 6)
+    suite.run_twice("transactions", first)
     suite.run("sick", first, first + (last - first) // 6)
     for layout in ("machines", "zones"):
         suite.run("sick", first, first + (last - first) // 12, "--layout", layout)
