@@ -55,12 +55,14 @@ ClusterCopy::ClusterCopy(ClusterWorld& world, Random random) : world_(world), ra
 
 ClusterCopy::~ClusterCopy() {
   client_.connection = nullptr;
-  for (ClusterMachine& machine : servers_) {
-    const ProcessScope process(world_.simulation(), machine.threads.get());
-    machine.node = nullptr;
-    machine.coordinator = nullptr;
-    machine.network = nullptr;
-  }
+  for (ClusterMachine& machine : servers_) End(machine);
+}
+
+void ClusterCopy::End(ClusterMachine& machine) {
+  const ProcessScope process(world_.simulation(), machine.threads.get());
+  machine.node = nullptr;
+  machine.coordinator = nullptr;
+  machine.network = nullptr;
 }
 
 ClusterMachine ClusterCopy::NewMachine(MachineKind kind, HostId host) {
@@ -112,7 +114,11 @@ std::vector<std::string> ClusterCopy::Refusals() const {
   return refusals;
 }
 
+// A server that has refused its directory exits. The calls to a paused one would pile up.
 data::v1::Response ClusterCopy::Execute(data::v1::Request request) {
+  for (ClusterMachine& machine : servers_) {
+    if (!machine.refused.ok()) End(machine);
+  }
   client::Awaited<data::v1::Response> awaited;
   client_.connection->RunAndWait(
       [&](client::RequestSender& router) { router.Execute(std::move(request), awaited.Done()); });

@@ -31,6 +31,7 @@ class ClusterCopy {
   data::v1::Response Execute(data::v1::Request request);
 
  private:
+  void End(ClusterMachine& machine);
   ClusterMachine NewMachine(MachineKind kind, HostId host);
 
   ClusterWorld& world_;

@@ -463,8 +463,13 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   Await(world, kJobsWithin, "jobs", [&](std::string* why) {
     return restores.Check(faults.counts().contains("clock jump"), why);
   });
-  Await(world, kAgreeWithin, "coordinators differ after healing",
-        [&](std::string* why) { return world.CoordinatorsAgree(why); });
+  Await(world, kAgreeWithin, "coordinators differ after healing", [&](std::string* why) {
+    ClusterWorld::SeenImages seen;
+    for (int left = 50; left > 0; --left, world.simulation().RunFor(kStep / 50)) {
+      if (world.CoordinatorsAgree(why, &seen)) return true;
+    }
+    return false;
+  });
   if (world.violation().empty()) GoWithoutOne(world, workload, random);
   Judge(world, workload, passing, succeeded);
 }

@@ -221,7 +221,9 @@ class ClusterWorld {
   // each. Waits.
   bool ReplicasAgree(absl::string_view table, std::string* why_not);
   // Every coordinator's copy of the metadata is the same.
-  bool CoordinatorsAgree(std::string* why_not) const;
+  // While jobs keep writing, each may show that image at another call with the same `seen`.
+  using SeenImages = std::map<std::string, std::set<HostId>>;
+  bool CoordinatorsAgree(std::string* why_not, SeenImages* seen = nullptr) const;
   // Sends one request to a node, from a host that no fault touches. Waits.
   absl::StatusOr<data::v1::Response> Ask(HostId host, const data::v1::Request& request);
 

@@ -307,13 +307,14 @@ bool ClusterWorld::ReplicasAgree(absl::string_view table, std::string* why_not) 
   return true;
 }
 
-bool ClusterWorld::CoordinatorsAgree(std::string* why_not) const {
-  std::map<std::string, std::vector<HostId>> copies;
+bool ClusterWorld::CoordinatorsAgree(std::string* why_not, SeenImages* seen) const {
+  SeenImages own;
+  SeenImages& copies = seen != nullptr ? *seen : own;
   std::map<HostId, uint64_t> versions;
   for (const auto& [host, machine] : machines_) {
     if (machine->coordinator == nullptr) continue;
     const coordinator::Metadata& metadata = machine->coordinator->store().metadata();
-    copies[metadata.Image().SerializeAsString()].push_back(host);
+    copies[metadata.Image().SerializeAsString()].insert(host);
     versions[host] = metadata.version();
   }
   // Who begins anew leaves nothing behind.
@@ -328,7 +329,8 @@ bool ClusterWorld::CoordinatorsAgree(std::string* why_not) const {
     *why_not = absl::StrCat(watchers, " follow the map, and there are ", processes, " processes");
     return false;
   }
-  if (copies.size() <= 1) return true;
+  const auto is_of_all = [&](const auto& copy) { return copy.second.size() == versions.size(); };
+  if (copies.empty() || std::ranges::any_of(copies, is_of_all)) return true;
   *why_not = "versions of their metadata:";
   for (const auto& [host, version] : versions) absl::StrAppend(why_not, " ", host, ": ", version);
   return false;

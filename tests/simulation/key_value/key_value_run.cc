@@ -110,11 +110,14 @@ class KeyValueRun {
       const auto bucket = world_.administration().OpenBucket(KeyValueWorker::kOrderedBucket);
       return bucket.ok() && bucket->Put("pair/m", std::string(is_large ? 10'000 : 1, 'v')).ok();
     });
-    service_ = std::make_unique<ServiceWorker>(world_, kServiceWorkerHost,
-                                               [this](const KeyValueEvent& event) {
-                                                 events_.push_back(event);
-                                                 simulation_.Trace(event.number);
-                                               });
+    // A release passes the lock only to another client of the service.
+    for (const HostId host : {kServiceWorkerHost, kServiceWorkerHost + 1}) {
+      services_.push_back(
+          std::make_unique<ServiceWorker>(world_, host, [this](const KeyValueEvent& event) {
+            events_.push_back(event);
+            simulation_.Trace(event.number);
+          }));
+    }
   }
 
   void UndoLater(const char* what, Task undo) {
@@ -204,7 +207,7 @@ class KeyValueRun {
     if (!Expect(counter.ok() && counter->has_value(), "the counter cannot be read")) return;
     counter_ = std::stoull((*counter)->value);
     std::vector<uint64_t> running(ids_.begin(), ids_.end());
-    running.push_back(service_->id());
+    for (const auto& service : services_) running.push_back(service->id());
     const std::string violation = CheckKeyValueHistory(events_, counter_, running);
     Expect(violation.empty(), violation);
   }
@@ -219,9 +222,10 @@ class KeyValueRun {
     Await("after healing, the lock is not acquired",
           [&] { return Count(KeyValueEvent::Kind::kAcquired) > acquired + 1; });
     for (const auto& worker : workers_) worker->Stop();
-    service_->Stop();
+    for (const auto& service : services_) service->Stop();
     Await("a worker does not stop", [&] {
-      return std::ranges::all_of(workers_, &KeyValueWorker::IsIdle) && service_->IsIdle();
+      return std::ranges::all_of(workers_, &KeyValueWorker::IsIdle) &&
+             std::ranges::all_of(services_, &ServiceWorker::IsIdle);
     });
     Await("the leaders stay uneven", [&] {
       std::string why;
@@ -337,7 +341,7 @@ class KeyValueRun {
   int pending_ = 0;  // faults that are not undone yet
   uint64_t counter_ = 0;
   ClusterWorld world_{simulation_, DrawKeyValueCluster(random_)};
-  std::unique_ptr<ServiceWorker> service_;
+  std::vector<std::unique_ptr<ServiceWorker>> services_;
   std::optional<BucketHandle> bucket_;
 };
 

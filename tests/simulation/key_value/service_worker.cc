@@ -78,9 +78,10 @@ void ServiceWorker::Ask(const char* method, Request request,
                         std::function<void(const absl::StatusOr<Response>&)> done) {
   if constexpr (requires { request.call(); }) {
     kv::v1::Call& call = *request.mutable_call();
+    const bool counts = call.id().empty() || call.attempt() > 0;
     if (call.id().empty()) call.set_id(absl::StrCat(random_.Next()));
     // The retry policy of gRPC sends an attempt again unchanged, and a caller need not count.
-    if (random_.Chance(0.7)) call.set_attempt(call.attempt() + 1);
+    if (counts && random_.Chance(0.7)) call.set_attempt(call.attempt() + 1);
   }
   const bool is_shared = absl::string_view(method) == "Increment" && random_.Chance(0.5);
   kv::v1::CallsRequest shared;

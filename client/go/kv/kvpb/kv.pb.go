@@ -53,9 +53,11 @@ const (
 // Makes a write apply once, however often it is sent within 5 minutes. Each attempt gets the outcome of the one that
 // was applied. A write without an id may apply twice if it is sent twice.
 type Call struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`            // random, such as a UUID; all attempts have the same request apart from `attempt`
-	Attempt       uint32                 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"` // optional: 1, 2, 3 and so on. A request that is sent again unchanged is the same attempt
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // random, such as a UUID; all attempts have the same request apart from `attempt`
+	// Optional: 1, 2, 3 and so on. Number all attempts of a call or none, because 0 counts as later than any number. A
+	// request that is sent again unchanged is the same attempt.
+	Attempt       uint32 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
