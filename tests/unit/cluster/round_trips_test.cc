@@ -76,8 +76,8 @@ TEST_F(RoundTripsTest, ALoneRequestTakesTheTripsOfItsProtocol) {
                           }),
               2, 0.2);
   EXPECT_NEAR(MedianTrips(1, [this] { return FreshPut("things"); }), 2, 0.2);
-  EXPECT_NEAR(MedianTrips(1, [this] { return FreshTransaction(); }), 4, 0.3);
-  EXPECT_NEAR(MedianTrips(1, [this] { return CountAll(); }), 4, 0.3);
+  EXPECT_NEAR(MedianTrips(1, [this] { return FreshTransaction(); }), 3, 0.3);
+  EXPECT_NEAR(MedianTrips(1, [this] { return CountAll(); }), 3, 0.3);
   EXPECT_NEAR(MedianTrips(1, [this] { return FreshPut("indexed"); }), 4, 0.3);
 }
 
