@@ -130,7 +130,7 @@ absl::StatusOr<std::optional<model::KeyRange>> PartitionState::ApplySome(
     entries->remove_prefix(1);
   }
   std::ranges::sort(unwritten.sessions);
-  unwritten.sessions.erase(std::ranges::unique(unwritten.sessions).begin(),
+  unwritten.sessions.erase(std::unique(unwritten.sessions.begin(), unwritten.sessions.end()),
                            unwritten.sessions.end());
   for (const uint64_t session : unwritten.sessions) {
     const SessionRecord* record = sessions_.Record(session);
