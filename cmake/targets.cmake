@@ -116,7 +116,8 @@ endfunction()
 function(ringleader_server name)
   ringleader_program(${name} ${ARGN})
   target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/common/process/accept_when_full.cc
-                                 ${PROJECT_SOURCE_DIR}/common/process/cork_window_updates.cc)
+                                 ${PROJECT_SOURCE_DIR}/common/process/cork_window_updates.cc
+                                 ${PROJECT_SOURCE_DIR}/common/process/count_received.cc)
   if(RINGLEADER_SANITIZER STREQUAL "")
     # First, before whatever else defines malloc; nothing names it, so the linker would leave it out.
     target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/common/process/huge_pages.cc)

@@ -1,6 +1,6 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Libraries of their own, so that only who needs gRPC, HTTP or Prometheus compiles and links it.
-list(FILTER sources EXCLUDE REGEX "/(grpc_network|name_cache|http_server|http_admission|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|heap|processor_meter|huge_pages|in_process_calls|accept_when_full|cork_window_updates)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/(grpc_network|count_received|name_cache|http_server|http_admission|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|heap|processor_meter|huge_pages|in_process_calls|accept_when_full|cork_window_updates)\\.cc$")
 list(FILTER sources EXCLUDE REGEX "/common/(crypto|encryption|aws|object_store|net/tls)/")
 list(FILTER sources EXCLUDE REGEX "/(http_client|url_prefixes)\\.cc$")
 ringleader_library(common

@@ -97,7 +97,8 @@ class GrpcListener : public Listener {
     if (acceptor_ != nullptr) acceptor_->Stop();
     if (server_ != nullptr) server_->Shutdown(std::chrono::system_clock::now());
     live_.AwaitNone();
-    server_ = nullptr;  // before its queues
+    bounds_.guard = nullptr;  // its thread may still hold a call
+    server_ = nullptr;        // before its queues
   }
 
   absl::Status Start(absl::string_view address, Service* service,
@@ -134,8 +135,9 @@ class GrpcListener : public Listener {
       for (const auto& queue : queues) Drain(*queue);
       return ListenError(address, logged);
     }
+    if (bounds_.guard != nullptr) bounds_.guard->Watch(port_);
     for (auto& queue : queues) {
-      std::make_shared<ServerCall>(live_, generic_, admit_, turns_.get(), queue.get())->Await();
+      std::make_shared<ServerCall>(live_, generic_, admit_, bounds_, queue.get())->Await();
       const size_t number = queues.size() == 1 ? 0 : queues_.size() + 1;
       queues_.push_back(
           std::make_shared<DrivenQueue>(std::move(queue), /*has_turns=*/true, number));
@@ -160,17 +162,19 @@ class GrpcListener : public Listener {
   using Milliseconds = std::chrono::milliseconds;
   using SocketIntake = grpc::experimental::ExternalConnectionAcceptor;
 
-  // Beyond its quota, gRPC ends streams at random, so the quota is only the last resort. With
-  // little memory, the requests take turns before that. The windows of HTTP/2 must then stay small,
-  // or a request would arrive without being read.
+  // Beyond its quota, gRPC ends streams at random, so the guard cuts long before. It leaves room
+  // for gRPC's other buffers, and for the copy of a message. With little memory, the requests also
+  // take turns. The windows of HTTP/2 must then stay small, or a request would arrive without being
+  // read.
   void BoundArrivals(uint64_t bytes_max, grpc::ServerBuilder& builder) {
     constexpr uint64_t kAmpleBytes = 1 << 30;
     constexpr uint64_t kBytesPerTurn = 32 << 20;
     grpc::ResourceQuota quota;
     builder.SetResourceQuota(quota.Resize(bytes_max));
+    bounds_.guard = std::make_unique<ArrivalGuard>(bytes_max / 8 * 3);
     if (bytes_max >= kAmpleBytes) return;
     builder.AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
-    turns_ = std::make_unique<ReadTurns>(std::max<uint64_t>(2, bytes_max / kBytesPerTurn));
+    bounds_.turns = std::make_unique<ReadTurns>(std::max<uint64_t>(2, bytes_max / kBytesPerTurn));
   }
 
   // gRPC cannot screen connections, so a listener with a policy accepts them itself.
@@ -238,7 +242,7 @@ class GrpcListener : public Listener {
 
   ListenerPolicy policy_;
   AdmitCall admit_;
-  std::unique_ptr<ReadTurns> turns_;          // null: every call reads at once
+  grpc_calls::ArrivalBounds bounds_;
   std::unique_ptr<SocketAcceptor> acceptor_;  // null: gRPC accepts connections itself
   std::unique_ptr<SocketIntake> tls_intake_;
   std::unique_ptr<SocketIntake> plain_intake_;

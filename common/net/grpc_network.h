@@ -21,7 +21,7 @@ struct GrpcNetworkOptions {
   int server_threads = 1;
   // An item of 400 KB with the copies that indexes need is past gRPC's default of 4 MiB.
   int message_bytes_max = 64 << 20;
-  // Bounds what a listener holds of messages that are still arriving (read_turns.h); 0: no bound.
+  // Bounds what a listener holds of messages that are still arriving (arrival_guard.h); 0: none.
   uint64_t arriving_bytes_max = 0;
   // How long a silent connection may be dead unnoticed: a ping after `keepalive_time`, and its
   // answer within `keepalive_timeout`, as long as the kernel waits for anything that it has sent

@@ -19,7 +19,9 @@
 
 #include "common/base/check.h"
 #include "common/base/mutex.h"
+#include "common/net/arrival_guard.h"
 #include "common/net/grpc_errors.h"
+#include "common/net/grpc_network_security.h"
 #include "common/net/grpc_network_values.h"
 #include "common/net/live_calls.h"
 #include "common/net/network.h"
@@ -351,15 +353,20 @@ class ClientCall : public GrpcCall {
 using AdmitCall = std::function<absl::StatusOr<std::unique_ptr<CallHandler>>(
     const grpc::GenericServerContext&, std::shared_ptr<Call>)>;
 
+// The bounds of a listener on the requests that it receives. Each may be null.
+struct ArrivalBounds {
+  std::unique_ptr<ReadTurns> turns;
+  std::unique_ptr<ArrivalGuard> guard;
+};
+
 class ServerCall : public GrpcCall, private ReadTurns::Reader {
  public:
-  // `turns` may be null.
   ServerCall(LiveCalls& live, grpc::AsyncGenericService& generic, const AdmitCall& admit,
-             ReadTurns* turns, grpc::ServerCompletionQueue* queue)
+             const ArrivalBounds& bounds, grpc::ServerCompletionQueue* queue)
       : GrpcCall(live, /*queue_bytes_max=*/64 << 20),
         generic_(generic),
         admit_(admit),
-        turns_(turns),
+        bounds_(bounds),
         completions_(queue) {}
 
   void Cancel() override { context_.TryCancel(); }
@@ -376,6 +383,7 @@ class ServerCall : public GrpcCall, private ReadTurns::Reader {
  private:
   void StartWrite(grpc::ByteBuffer buffer, grpc::WriteOptions options) override
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (arrival_.has_value()) arrival_->CountSent(buffer.Length());
     stream_.Write(buffer, options, &on_written_);
   }
 
@@ -408,18 +416,20 @@ class ServerCall : public GrpcCall, private ReadTurns::Reader {
 
   void Arrived(bool ok) {
     if (!ok) return Ended();  // the server is shutting down
-    std::make_shared<ServerCall>(live_, generic_, admit_, turns_, completions_)->Await();
+    std::make_shared<ServerCall>(live_, generic_, admit_, bounds_, completions_)->Await();
     auto handler = admit_(context_, shared_from_this());
-    needs_turn_ = turns_ != nullptr && handler.ok() && HasOneRequest(context_.method());
+    has_one_request_ = HasOneRequest(context_.method());
+    needs_turn_ = bounds_.turns != nullptr && handler.ok() && has_one_request_;
     {
       MutexLock lock(mutex_);
+      if (bounds_.guard != nullptr && handler.ok()) Guard();
       Began();  // on_done_, which comes once a call has arrived
       started_ = true;
       awaits_finish_ = IsUnaryKeyValueMethod(context_.method());
       if (handler.ok()) {
         handler_ = *std::move(handler);
         Began();
-        if (!needs_turn_) stream_.Read(&received_, &on_read_);
+        if (!needs_turn_) BeginReading();
         if (!queue_.empty()) WriteNext();
       } else if (!finishing_.has_value()) {
         finishing_ = handler.status();
@@ -433,9 +443,9 @@ class ServerCall : public GrpcCall, private ReadTurns::Reader {
   // The wait for a turn and the first read are one operation.
   void ReadInTurn(bool /*has_slept*/) {
     if (done_) return Ended();
-    if (!turns_->Ask(*this, context_.peer(), SystemClock().Now())) return;
+    if (!bounds_.turns->Ask(*this, context_.peer(), SystemClock().Now())) return;
     MutexLock lock(mutex_);
-    stream_.Read(&received_, &on_read_);
+    BeginReading();
   }
   void Sleep() override {
     if (!alarm_.has_value()) alarm_.emplace();
@@ -444,11 +454,36 @@ class ServerCall : public GrpcCall, private ReadTurns::Reader {
   }
   void Wake() override { alarm_->Cancel(); }
   void LeaveTurns() {
-    if (std::exchange(needs_turn_, false)) turns_->Leave(*this, SystemClock().Now());
+    if (std::exchange(needs_turn_, false)) bounds_.turns->Leave(*this, SystemClock().Now());
+  }
+
+  void Guard() {
+    arrival_.emplace(*bounds_.guard, ParseGrpcPeer(context_.peer()), [weak = weak_from_this()] {
+      if (const auto call = weak.lock()) static_cast<ServerCall&>(*call).Cut();
+    });
+  }
+
+  // Earlier messages of a stream may have been applied, so its status promises nothing.
+  void Cut() {
+    const char* const reason =
+        "this connection's requests are too large or too many for the server's memory; send "
+        "smaller or fewer ones at once, or raise the server's --memory";
+    Finish(has_one_request_ ? absl::ResourceExhaustedError(reason)
+                            : absl::UnavailableError(reason));
+    // The status would wait behind the unread messages, and gRPC would go on receiving.
+    if (queued_bytes() > 0) Cancel();
+  }
+
+  void BeginReading() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (arrival_.has_value()) arrival_->BeginReading();
+    stream_.Read(&received_, &on_read_);
   }
 
   void Read(bool ok) {
     LeaveTurns();
+    if (arrival_.has_value() && !ok) arrival_->EndReading();
+    if (arrival_.has_value() && ok && !arrival_->Take(received_.Length(), has_one_request_))
+      return Ended();
     if (handler_ != nullptr) {
       if (ok) {
         handler_->OnMessage(FromBuffer(received_));
@@ -472,6 +507,7 @@ class ServerCall : public GrpcCall, private ReadTurns::Reader {
     std::optional<absl::Status> given;
     {
       MutexLock lock(mutex_);
+      arrival_.reset();
       given = finishing_;
     }
     if (context_.IsCancelled() || !given.has_value()) {
@@ -484,14 +520,17 @@ class ServerCall : public GrpcCall, private ReadTurns::Reader {
 
   grpc::AsyncGenericService& generic_;
   const AdmitCall& admit_;
-  ReadTurns* const turns_;
+  const ArrivalBounds& bounds_;
   grpc::ServerCompletionQueue* const completions_;
   grpc::GenericServerContext context_;
   grpc::GenericServerAsyncReaderWriter stream_{&context_};
   // Only the queue's thread uses these two.
   bool done_ = false;
   bool needs_turn_ = false;
-  std::optional<grpc::Alarm> alarm_;  // under the lock of `turns_`
+  bool has_one_request_ = false;      // set at the arrival
+  std::optional<grpc::Alarm> alarm_;  // under the lock of the turns
+  // The queue's thread sets and resets it under the lock.
+  std::optional<ArrivalGuard::Receiver> arrival_;
   Step<ServerCall> on_turn_{this, &ServerCall::ReadInTurn};
   Step<ServerCall> on_arrived_{this, &ServerCall::Arrived};
   Step<ServerCall> on_read_{this, &ServerCall::Read};

@@ -39,11 +39,13 @@ inline grpc::ByteBuffer ToBuffer(std::string message) {
   return grpc::ByteBuffer(&slice, 1);
 }
 
-inline std::string FromBuffer(const grpc::ByteBuffer& buffer) {
+// Empties the buffer, so that an idle stream does not keep its last message.
+inline std::string FromBuffer(grpc::ByteBuffer& buffer) {
   std::string message;
   std::vector<grpc::Slice> slices;
   if (!buffer.Dump(&slices).ok()) return message;
   message.reserve(buffer.Length());
+  buffer.Clear();
   for (const grpc::Slice& slice : slices) {
     message.append(reinterpret_cast<const char*>(slice.begin()), slice.size());
   }

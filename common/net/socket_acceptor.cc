@@ -33,18 +33,6 @@ void SetSocketOption(int socket, int level, int name, int value) {
   setsockopt(socket, level, name, &value, sizeof(value));
 }
 
-HostPort NumericAddress(const sockaddr_storage& address, socklen_t size) {
-  std::array<char, NI_MAXHOST> host = {};
-  std::array<char, NI_MAXSERV> service = {};
-  uint32_t port = 0;
-  if (getnameinfo(reinterpret_cast<const sockaddr*>(&address), size, host.data(), host.size(),
-                  service.data(), service.size(), NI_NUMERICHOST | NI_NUMERICSERV) != 0 ||
-      !absl::SimpleAtoi(service.data(), &port)) {
-    return {};
-  }
-  return {CanonicalIp(host.data()), static_cast<uint16_t>(port)};
-}
-
 // Returns 0, or the error number of the last address if none could be bound. A taken port is always
 // an error: another process would get a part of the connections.
 int BindAll(const std::string& host, const std::function<int()>& port,
@@ -68,6 +56,18 @@ int BindAll(const std::string& host, const std::function<int()>& port,
 }
 
 }  // namespace
+
+HostPort NumericAddress(const sockaddr_storage& address, socklen_t size) {
+  std::array<char, NI_MAXHOST> host = {};
+  std::array<char, NI_MAXSERV> service = {};
+  uint32_t port = 0;
+  if (getnameinfo(reinterpret_cast<const sockaddr*>(&address), size, host.data(), host.size(),
+                  service.data(), service.size(), NI_NUMERICHOST | NI_NUMERICSERV) != 0 ||
+      !absl::SimpleAtoi(service.data(), &port)) {
+    return {};
+  }
+  return {CanonicalIp(host.data()), static_cast<uint16_t>(port)};
+}
 
 absl::StatusOr<std::unique_ptr<SocketAcceptor>> SocketAcceptor::Bind(
     absl::string_view address, SocketAcceptorOptions options) {

@@ -58,6 +58,9 @@ struct AcceptedSocket {
   Transport transport = kPlain;
 };
 
+// Returns an empty address unless it is one of IP. The host is a CanonicalIp.
+HostPort NumericAddress(const sockaddr_storage& address, socklen_t size);
+
 class SocketAcceptor {
  public:
   // Takes ownership of the descriptor.

@@ -104,6 +104,10 @@ class Interface(abc.ABC):
     def put(self, table: str, key: str, value: bytes) -> Call:
         """Starts a write."""
 
+    def upload(self, table: str, key: str, value: bytes) -> Call:
+        """Starts a write as a client sends its large ones."""
+        return self.put(table, key, value)
+
     def store(self, table: str, key: str, value: bytes) -> str:
         self.prepare(table, key)
         return self.put(table, key, value).result()[0]
@@ -221,7 +225,7 @@ class Redis(Interface):
         return self.send(table, "GET", key)
 
     def put(self, table: str, key: str, value: bytes) -> Call:
-        return self.send(table, "SET", *((value, key) if len(value) == self.oversized_bytes else (key, value)))
+        return self.send(table, "SET", *((value, key) if len(value) >= self.oversized_bytes else (key, value)))
 
     def leave_unread(self, table: str, key: str) -> None:
         for _ in range(10):
@@ -349,6 +353,10 @@ class Data(Grpc):
     def put(self, table: str, key: str, value: bytes, timeout: int = 0) -> Call:
         item = self.item({"key": key.encode(), "value": value})
         return self.execute(table, varint(6 << 3) + varint(timeout * 1000) + field(11, field(1, item)))
+
+    def upload(self, table: str, key: str, value: bytes) -> Call:
+        put = field(11, field(1, self.item({"key": key.encode(), "value": value})))
+        return self.send("data.v1.Data/Exchange", field(1, field(3, table.encode()) + put))
 
     def add(self, table: str, key: str) -> Call:
         expressions = field(2, b"ADD n :n") + field(7, self.item({":n": b"21"}, kind=2))

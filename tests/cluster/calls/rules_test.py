@@ -13,6 +13,7 @@ from cluster import ROOT, Cluster, SharedCluster, await_true
 from gateway_process import Gateway
 from interfaces import INTERFACES, WAIT_S, KeyValue
 from secured import SecuredTest
+from stalling_link import behind_stalling_links
 
 MEMORY_MIB = 256
 LARGE = b"x" * 390_000
@@ -101,6 +102,41 @@ class LoadRules(GatewayRules):
             outcomes = pool.map(lambda _: interface.put("heavy", "oversized", value).result()[0], range(100))
             self.assertIn(b"fits", self.await_ok(functools.partial(self.open(type(interface)).get, "light", "small")))
             self.assertNotIn("ok", set(outcomes))
+
+    @contextlib.contextmanager
+    def bystanders(self, interface):
+        """Checks that other clients keep their streams, and are served at the end of the block."""
+        key, watcher = f"bystander-{time.monotonic_ns()}", self.open(KeyValue)
+        self.store(watcher, "light", key, b"first")
+        watches = [self.open(KeyValue).watch("light", key) for _ in range(8)]
+        for watch in watches:
+            next(watch)
+        yield
+        self.store(self.open(type(interface)), "light", key, b"small")
+        self.store(watcher, "light", key, b"last")
+        for watch in watches:
+            self.assertTrue(any(b"last" in state for state in watch))
+
+    @rule("memory")
+    def huge_requests_harm_no_other_client(self, interface):
+        senders = [self.open(type(interface)) for _ in range(6)]
+        for sender in senders:
+            sender.prepare("heavy", "huge")
+        with self.bystanders(interface), ThreadPoolExecutor(len(senders)) as pool:
+            outcomes = pool.map(lambda sender, size: sender.put("heavy", "huge", b"x" * size).result()[0],
+                                senders, itertools.cycle((45_000_000, 60_000_000)))
+            self.assertNotIn("ok", set(outcomes))
+
+    @rule("memory")
+    def stalled_uploads_harm_no_other_client(self, interface):
+        link = behind_stalling_links(self.cluster.gateway, 3_800_000, interface.opened)
+        senders = [self.enterContext(contextlib.closing(type(interface)(link))) for _ in range(70)]
+        for sender in senders:
+            sender.prepare("heavy", "stalled")
+        with self.bystanders(interface), ThreadPoolExecutor(len(senders)) as pool:
+            calls = list(pool.map(lambda sender: sender.upload("heavy", "stalled", b"x" * 3_900_000), senders))
+            await_true(WAIT_S, lambda: len(link.stalled) + sum(call.is_answered() for call in calls) >= len(calls),
+                       lambda: f"only {len(link.stalled)} uploads have stalled")
 
     @rule("slow reader")
     def the_slow_reader_is_cut(self, interface):
