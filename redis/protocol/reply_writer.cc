@@ -1,5 +1,6 @@
 #include "redis/protocol/reply_writer.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "absl/strings/str_cat.h"
@@ -25,6 +26,9 @@ void ReplyWriter::Line(char type, absl::string_view text) {
 void ReplyWriter::Bulk(absl::string_view bytes) {
   if (has_overflowed()) return;
   Header('$', static_cast<int64_t>(bytes.size()));
+  // Without this, the line's end would make the string copy a large value once more.
+  if (const size_t size = output_.size() + bytes.size() + 2; size > output_.capacity())
+    output_.reserve(std::max(size, 2 * output_.capacity()));
   output_.append(bytes.data(), bytes.size());
   output_ += "\r\n";
 }
