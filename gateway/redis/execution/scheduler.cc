@@ -16,7 +16,7 @@ constexpr size_t kSharedBytesMax = 1 << 20;
 
 }  // namespace
 
-void Scheduler::Submit(JobPtr job) {
+void Scheduler::Enqueue(JobPtr job, bool is_first) {
   const auto waiter = std::make_shared<Waiter>(Waiter{.job = std::move(job)});
   for (const Request& request : waiter->job->requests) {
     waiter->bytes += BytesOf(request.arguments);
@@ -24,8 +24,8 @@ void Scheduler::Submit(JobPtr job) {
       if (waiter->queues.size() == kTransactionKeysMax) break;  // the others are only validated
       const auto queue = queues_.try_emplace({waiter->job->database, request.arguments[at]}).first;
       std::list<WaiterPtr>& waiters = queue->second.waiters;
-      if (!waiters.empty() && waiters.back() == waiter) continue;
-      waiters.push_back(waiter);
+      if (!waiters.empty() && (is_first ? waiters.front() : waiters.back()) == waiter) continue;
+      waiters.insert(is_first ? waiters.begin() : waiters.end(), waiter);
       waiter->queues.push_back(queue);
     }
   }
@@ -82,9 +82,13 @@ void Scheduler::Finished(const Batch& batch) {
     return job->is_of_scripts() && job->requests.size() >= kGatheredScriptsMin;
   };
   const bool expects_more = std::ranges::any_of(batch.jobs, has_many);
-  for (const JobPtr& job : batch.jobs) {
-    job->is_deferred ? Submit(job) : std::exchange(job->done, nullptr)(*job);
-  }
+  // Deferred jobs keep their places. Otherwise the newest reader of a large value would always run
+  // first, and the others would starve. They are the last ones of the batch.
+  size_t ended = batch.jobs.size();
+  for (; batch.jobs[ended - 1]->is_deferred; --ended)
+    Enqueue(batch.jobs[ended - 1], /*is_first=*/true);
+  for (const JobPtr& job : absl::MakeConstSpan(batch.jobs).first(ended))
+    std::exchange(job->done, nullptr)(*job);
   if (!expects_more) return Release(batch.held);
   bool is_awaited = false;
   for (const Queues::iterator& queue : batch.held) {

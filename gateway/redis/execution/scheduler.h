@@ -12,6 +12,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "gateway/redis/execution/job.h"
@@ -23,7 +24,7 @@ class Scheduler {
   explicit Scheduler(Engine& engine) : engine_(engine) {}
 
   // Calls the job's `done` later, with at least one request taken unless it is an empty EXEC.
-  void Submit(JobPtr job);
+  void Submit(JobPtr job) { Enqueue(std::move(job), /*is_first=*/false); }
 
  private:
   struct Waiter;
@@ -46,6 +47,7 @@ class Scheduler {
     size_t bytes = 0;
   };
 
+  void Enqueue(JobPtr job, bool is_first);
   static bool MayJoin(const WaiterPtr& waiter, const Batch& batch);
   static void Join(Waiter& waiter, Batch& batch);
   void StartIfFree(const WaiterPtr& first);
