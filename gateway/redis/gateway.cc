@@ -17,6 +17,7 @@
 #include "gateway/redis/server/client_directory.h"
 #include "gateway/redis/server/connections.h"
 #include "gateway/redis/server/server_commands.h"
+#include "gateway/workers/buffer_limits.h"
 
 namespace ringleader::redis {
 
@@ -138,7 +139,11 @@ absl::Status Gateway::Listen(absl::string_view address, const ListenerPolicy& po
 void Gateway::Attach(gateway::DataDoor& door, iam::Authenticator* authenticator, Random random,
                      const StartLoop& start_loop) {
   CHECK(threads_.empty());
-  shared_.reset(new SharedState{.time = TimeBounds(door.clock()), .origin = random.Next()});
+  shared_.reset(new SharedState{
+      .time = TimeBounds(door.clock()),
+      .origin = random.Next(),
+      .pages = PageCache(gateway::BufferLimit(PageCache::kBytesMax, PageCache::kBytesMax / 16)),
+      .large_reads = std::make_shared<LargeReads>(door.calls()->budget())});
   EventLoop& task_loop = *loops_.emplace_back(start_loop("redis-tasks"));
   tasks_.reset(new Tasks{{*this, task_loop, door, door.worker(0), random.Fork()}});
   client_threads_ = door.workers();
@@ -193,6 +198,7 @@ void Gateway::Drain() {
 void Gateway::Stop() {
   acceptor_ = nullptr;
   for (const auto& loop : loops_) loop->executor().Stop();
+  if (shared_ != nullptr) shared_->large_reads->Close();
   for (const auto& thread : threads_) thread->connections.CloseAll();
 }
 

@@ -30,7 +30,7 @@ void PageCache::Keep(uint64_t stamp, Encoded encoded) {
   MutexLock lock(mutex_);
   if (!recent_.try_emplace(stamp, std::move(encoded)).second) return;
   recent_bytes_ += bytes;
-  if (recent_bytes_ < kBytesMax / 2) return;
+  if (recent_bytes_ < bytes_max_ / 2) return;
   dropped = std::exchange(older_, std::exchange(recent_, {}));
   recent_bytes_ = 0;
 }
@@ -40,7 +40,10 @@ const Page* PageSource::Find(const PageKey& key, const Wanted& wanted) {
     return found->second.get();
   PagePtr page =
       cache_ == nullptr || pages_.size() >= pages_max_ ? nullptr : cache_->Find(wanted.stamp);
-  if (page != nullptr) return (pages_[wanted.stamp] = std::move(page)).get();
+  if (page != nullptr) {
+    cached_bytes_ += wanted.bytes;
+    return (pages_[wanted.stamp] = std::move(page)).get();
+  }
   missing_[key] = wanted;
   return nullptr;
 }

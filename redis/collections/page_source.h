@@ -18,6 +18,8 @@ class PageCache {
  public:
   static constexpr size_t kBytesMax = 128 << 20;
 
+  explicit PageCache(size_t bytes_max = kBytesMax) : bytes_max_(bytes_max) {}
+
   PagePtr Find(uint64_t stamp);
   void Add(uint64_t stamp, std::string encoded);
 
@@ -27,6 +29,7 @@ class PageCache {
 
   void Keep(uint64_t stamp, Encoded encoded);
 
+  const size_t bytes_max_;
   Mutex mutex_;
   // When the recent pages fill half of the cache, they replace the older ones.
   Pages recent_ ABSL_GUARDED_BY(mutex_);
@@ -54,6 +57,9 @@ class PageSource {
   void Add(PagePtr page) { pages_.try_emplace(page->stamp, page); }
   bool Has(uint64_t stamp) const { return pages_.contains(stamp); }
 
+  // Returns about how many bytes of pages have come from the cache.
+  size_t cached_bytes() const { return cached_bytes_; }
+
   bool has_missing() const { return !missing_.empty(); }
   Missing TakeMissing() { return std::exchange(missing_, {}); }
 
@@ -61,6 +67,7 @@ class PageSource {
   PageCache* const cache_;
   absl::flat_hash_map<uint64_t, PagePtr> pages_;  // by stamp
   size_t pages_max_ = SIZE_MAX;
+  size_t cached_bytes_ = 0;
   Missing missing_;
 };
 

@@ -141,6 +141,7 @@ class Keyspace {
   // Counts memory that a command has added.
   void Charge(size_t bytes) { charged_bytes_ += bytes; }
   size_t charged_bytes() const { return charged_bytes_; }
+  size_t cached_page_bytes() const { return pages_ == nullptr ? 0 : pages_->cached_bytes(); }
   void CountLookup(bool is_hit) { ++(is_hit ? hits_ : misses_); }
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }

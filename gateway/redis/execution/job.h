@@ -65,6 +65,9 @@ struct Job {
   flow::DepartureFlag has_left;
   // It is set when the client has waited for a reply in vain, and may repeat the commands.
   flow::DepartureFlag has_given_up;
+  // Only a client's job waits for memory. It has the bytes of the client's large unsent replies.
+  std::optional<size_t> unsent_bytes;
+  size_t expected_bytes = 0;  // of its reply, if that is known to be large
   Instant submitted;
   absl::AnyInvocable<void(Job&)> done;
 
@@ -73,6 +76,7 @@ struct Job {
   size_t taken = 0;
   bool is_deferred = false;
   std::string output;
+  std::shared_ptr<LargeReads::Claim> claim;  // of a large output
   int final_database = 0;
   std::optional<Wait> wait;  // the last command found nothing, and its reply is that of a timeout
   std::vector<UsedKey> used;
@@ -88,7 +92,7 @@ struct Job {
   }
   // Discards the outcome of an earlier attempt.
   void ClearOutput() {
-    output.clear();
+    output.capacity() > LargeReads::kSmallBytesMax ? std::string().swap(output) : output.clear();
     wait.reset();
     outage = absl::OkStatus();
     final_database = database;

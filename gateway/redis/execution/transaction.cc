@@ -27,8 +27,15 @@ constexpr Duration kRefusedPauseMax = std::chrono::milliseconds(250);
 // A client may close its sending side and still read a prompt reply.
 constexpr Duration kAbandonedAfter = std::chrono::seconds(1);
 constexpr Duration kTurnMax = std::chrono::milliseconds(5);
+constexpr Duration kStallCheckPeriod = std::chrono::milliseconds(500);
+// No further job runs in a transaction whose replies exceed this.
+constexpr size_t kSharedRepliesBytesMax = 4 << 20;
 constexpr async::Backoff kConflictBackoff(std::chrono::milliseconds(1),
                                           std::chrono::milliseconds(8));
+
+absl::Status ClientHasLeft() {
+  return absl::UnavailableError("TRYAGAIN the client has left while its command was delayed");
+}
 
 bool HasCommandWith(const std::vector<JobPtr>& jobs, uint32_t flags) {
   return std::ranges::any_of(jobs, [flags](const JobPtr& job) {
@@ -105,6 +112,9 @@ AttemptOptions Transaction::NextOptions() {
   AttemptOptions options{.keeps_registry = jobs_.front()->database == kMessageDatabase,
                          .valueless = ValuelessKeysOf(jobs_),
                          .keeps_digests = jobs_.front()->reports_keys};
+  if (jobs_.front()->unsent_bytes.has_value())
+    options.claim_memory = [this](size_t bytes) { return ClaimMemory(bytes); };
+  options.has_claim = claim_.has_value();
   if (!reservation_.has_value() && (conflicts_ > 0 || engine_.contended.Skips(Affinity()))) {
     const Duration age = WaiterElapsed(began_, engine_.clock.Now());
     priority_ = {engine_.store.RoughlyNow() - age / std::chrono::milliseconds(1),
@@ -146,6 +156,7 @@ void Transaction::EndDryRun(bool has_failed) {
 }
 
 void Transaction::Attempt() {
+  if (!ClaimMemory(jobs_.front()->expected_bytes)) return AwaitMemory();
   if (const auto earlier =
           std::exchange(keys_, std::make_unique<WorkingSet>(engine_, NextOptions())))
     keys_->Follow(*earlier);
@@ -186,6 +197,10 @@ void Transaction::Continue() {
   const Instant began = engine_.clock.Now();
   size_t steps = 0;
   for (; job_ < jobs_.size(); ++job_, command_ = 0) {
+    if (job_ > 0 && command_ == 0 && ReplyBytes() > kSharedRepliesBytesMax) {
+      KeepJobs(job_);
+      break;
+    }
     for (Job& job = *jobs_[job_]; command_ < job.taken; ++command_) {
       // The rest of a pipeline waits until its client has room for more replies.
       if (!job.is_exec && job.output.size() > kPipelineRepliesBytesMax) {
@@ -214,10 +229,7 @@ bool Transaction::Step(Job& job) {
     }
   }
   // Only a whole job is dropped, because the commands of an EXEC must not take effect in part.
-  if (command_ == 0 && IsAbandoned(job)) {
-    job.outage =
-        absl::UnavailableError("TRYAGAIN the client has left while its command was delayed");
-  }
+  if (command_ == 0 && IsAbandoned(job)) job.outage = ClientHasLeft();
   if (!job.outage.ok()) return true;
   if (job.prepared.contains(command_)) {
     job.output += job.prepared.at(command_);
@@ -242,10 +254,54 @@ bool Transaction::Step(Job& job) {
   return fits.ok();
 }
 
-absl::Status Transaction::CheckSize() const {
+size_t Transaction::ReplyBytes() const {
   size_t bytes = 0;
   for (size_t i = 0; i <= job_; ++i) bytes += jobs_[i]->output.size();
-  return bytes > kReplyBytesMax ? ReplyTooLarge() : keys_->CheckSize();
+  return bytes;
+}
+
+absl::Status Transaction::CheckSize() {
+  const size_t bytes = ReplyBytes();
+  if (bytes > kReplyBytesMax) return ReplyTooLarge();
+  return ClaimMemory(bytes) ? keys_->CheckSize() : LacksMemory();
+}
+
+bool Transaction::ClaimMemory(size_t bytes) {
+  const std::optional<size_t>& unsent_bytes = jobs_.front()->unsent_bytes;
+  if (bytes <= LargeReads::kSmallBytesMax || !unsent_bytes.has_value()) return true;
+  if (!claim_.has_value()) claim_.emplace(engine_.store.shared().large_reads, *unsent_bytes);
+  return claim_->TryGrow(bytes);
+}
+
+// The memory is freed at once, because the tasks that are already queued may each read as much.
+// The callers in WorkingSet return as soon as they have reported an error.
+void Transaction::AwaitMemory() {
+  keys_ = nullptr;
+  for (const JobPtr& job : jobs_) job->ClearOutput();
+  if (reservation_.has_value()) reservation_->End(/*releases=*/true);
+  // Jobs that are large only together need not wait.
+  if (jobs_.size() > 1) {
+    Halve();
+    claim_.reset();
+    return AttemptSoon();
+  }
+  CutStalledWhileWaiting();
+  claim_->Await([self = shared_from_this()]() mutable {
+    Executor& executor = self->engine_.executor;
+    executor.Post([self = std::move(self)] {
+      self->engine_.executor.Cancel(self->waiting_timer_);
+      if (self->IsAbandoned(*self->jobs_.front())) return self->Fail(ClientHasLeft());
+      self->began_ = self->engine_.clock.Now();
+      self->RecheckWatches();
+    });
+  });
+}
+
+void Transaction::CutStalledWhileWaiting() {
+  waiting_timer_ = engine_.executor.PostAfter(kStallCheckPeriod, [self = shared_from_this()] {
+    self->engine_.store.shared().large_reads->CutStalled();
+    self->CutStalledWhileWaiting();
+  });
 }
 
 // The continuation is posted, so that a long run of scripts that fail at once does not recurse.
@@ -280,6 +336,7 @@ void Transaction::Committed() {
 }
 
 void Transaction::Handle(const absl::Status& error) {
+  if (error == LacksMemory()) return AwaitMemory();
   // A table is missing while a flush replaces it.
   if (absl::IsAborted(error) || absl::IsResourceExhausted(error) || absl::IsNotFound(error) ||
       (absl::IsUnavailable(error) && IsOutage(error))) {
@@ -343,7 +400,10 @@ void Transaction::Isolate(const absl::Status& error) {
 }
 
 void Transaction::KeepJobs(size_t count) {
-  for (size_t i = count; i < jobs_.size(); ++i) jobs_[i]->is_deferred = true;
+  for (size_t i = count; i < jobs_.size(); ++i) {
+    jobs_[i]->is_deferred = true;
+    jobs_[i]->ClearOutput();
+  }
   jobs_.resize(count);
 }
 
@@ -398,7 +458,14 @@ void Transaction::Finish(bool has_released) {
     const auto shared = std::make_shared<const data::v1::Timing>(*timing);
     for (const JobPtr& job : jobs_) job->timing = shared;
   }
-  for (const JobPtr& job : jobs_) job->queueing = engine_.store.last_queueing();
+  for (const JobPtr& job : jobs_) {
+    job->queueing = engine_.store.last_queueing();
+    if (job->output.size() <= LargeReads::kSmallBytesMax || !job->unsent_bytes.has_value())
+      continue;
+    job->claim =
+        std::make_shared<LargeReads::Claim>(engine_.store.shared().large_reads, *job->unsent_bytes);
+    job->claim->HoldReply(job->output.size());
+  }
   engine_.executor.Post(std::move(done_));
 }
 

@@ -147,6 +147,11 @@ void WorkingSet::Fetch(std::vector<Key> keys, bool sets_time, Done done) {
       read_keys_max_ = (keys.size() + 2) / 3;
       return FetchInParts(std::move(keys), sets_time, std::move(then));
     }
+    if (!snapshot.ok() && snapshot.status() == LacksMemory() &&
+        ClaimMemory(engine_.store.last_dropped_bytes())) {
+      keys.resize(needed);
+      return Fetch(std::move(keys), sets_time, std::move(then));
+    }
     if (!snapshot.ok()) return then(snapshot.status());
     if (sets_time) ResetKeyspace(snapshot->now_ms);
     const absl::Status fits = TakeSnapshot(keys, *std::move(snapshot));
@@ -154,6 +159,7 @@ void WorkingSet::Fetch(std::vector<Key> keys, bool sets_time, Done done) {
   };
   LoadOptions options = ReserveIfDue(keys);
   options.valueless = &options_.valueless;
+  options.may_drop = options_.claim_memory != nullptr && !has_claim_;
   engine_.store.Load(keys, pages, std::move(take), options);
 }
 
@@ -176,6 +182,7 @@ void WorkingSet::Use(const Key& key) {
 absl::Status WorkingSet::TakeSnapshot(const std::vector<Key>& keys, Store::Snapshot snapshot) {
   CHECK_EQ(snapshot.slots.size(), keys.size());
   keyspace_.Charge(snapshot.bytes);
+  read_bytes_ += snapshot.bytes;
   for (size_t i = 0; i < keys.size(); ++i) {
     expected_.erase(keys[i]);
     spare_.emplace(keys[i], std::move(snapshot.slots[i]));
@@ -299,6 +306,13 @@ bool WorkingSet::HoldWatches(const Watches& watches) {
   return true;
 }
 
+bool WorkingSet::ClaimMemory(size_t more_bytes) {
+  const size_t bytes = read_bytes_ + keyspace_.cached_page_bytes() + more_bytes;
+  if (bytes <= LargeReads::kSmallBytesMax || options_.claim_memory == nullptr) return true;
+  has_claim_ = options_.claim_memory(bytes);
+  return has_claim_;
+}
+
 absl::Status WorkingSet::CheckSize(size_t more_bytes) {
   if (keyspace_.slots().size() > kWorkingSetKeysMax) return TooManyKeys(kWorkingSetKeysMax);
   const size_t bytes = keyspace_.charged_bytes() + more_bytes;
@@ -307,6 +321,7 @@ absl::Status WorkingSet::CheckSize(size_t more_bytes) {
         absl::StrCat("ERR the transaction or script reads and writes too many bytes: the limit is ",
                      WorkingSetBytesMax() >> 20, " MiB; nothing was changed"));
   }
+  if (!ClaimMemory(more_bytes)) return LacksMemory();
   if (bytes <= OrdinarySetBytesMax() || large_permit_ != nullptr) return absl::OkStatus();
   std::atomic<bool>& is_taken = engine_.store.shared().has_large_transaction;
   if (is_taken.exchange(true)) {

@@ -6,6 +6,7 @@
 #ifndef RINGLEADER_GATEWAY_REDIS_EXECUTION_WORKING_SET_H_
 #define RINGLEADER_GATEWAY_REDIS_EXECUTION_WORKING_SET_H_
 
+#include <functional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -28,6 +29,9 @@ struct AttemptOptions {
   Reservation* reservation = nullptr;
   Duration reserves_for{0};
   CommitOptions commit = {};
+  // If not null, it is asked for the memory of reads that are large together, and may refuse.
+  std::function<bool(size_t bytes)> claim_memory = {};
+  bool has_claim = false;  // an earlier call has succeeded
 };
 
 // Returns the hidden key that orders the transactions which list the keys of a database.
@@ -67,7 +71,8 @@ class WorkingSet {
   // Returns false if a watched key has changed. Otherwise the commit will check that none does.
   bool HoldWatches(const Watches& watches);
   // Returns OUT_OF_RANGE if the keyspace, with `more_bytes`, outgrows what a transaction may hold.
-  // Returns RESOURCE_EXHAUSTED if it is large, and so is that of another transaction.
+  // Returns RESOURCE_EXHAUSTED if it is large, and so is that of another transaction, or if the
+  // memory for its reads is refused.
   absl::Status CheckSize(size_t more_bytes = 0);
   // Applies the changes and sends the messages, if any, unless a key that was read has changed. May
   // call `done` at once.
@@ -85,6 +90,8 @@ class WorkingSet {
   void FetchInParts(std::vector<Key> keys, bool sets_time, Done done);
   LoadOptions ReserveIfDue(const std::vector<Key>& keys);
   absl::Status TakeSnapshot(const std::vector<Key>& keys, Store::Snapshot snapshot);
+  // Returns false if the memory for `more_bytes` beyond those that were read is refused.
+  bool ClaimMemory(size_t more_bytes);
   void Use(const Key& key);
   void LoadRegistry(std::vector<Key> keys, Done done);
   void LoadPages(PageSource::Missing pages, Done done);
@@ -104,9 +111,11 @@ class WorkingSet {
   std::set<PageKey> earlier_pages_;
   std::set<PageKey> needed_pages_;
   size_t needed_bytes_ = 0;
+  size_t read_bytes_ = 0;  // from the nodes
   int loads_ = 0;
   size_t read_keys_max_ = SIZE_MAX;  // in one request
   size_t expected_keys_max_ = 2000;  // in one request
+  bool has_claim_ = options_.has_claim;
   bool has_listed_ = false;
   bool confirms_listed_ = false;
   bool has_watches_ = false;

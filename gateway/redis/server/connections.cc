@@ -179,8 +179,8 @@ void Connections::Connection::CountUnread(size_t bytes) {
     reader_.emplace(owner_.budget_, session_->client().address,
                     [&executor = owner_.server_.engine.executor, weak = weak_from_this()] {
                       executor.Post([weak] {
-                        const auto self = weak.lock();
-                        if (self != nullptr && !self->session_->is_spared()) self->Evict();
+                        // The budget no longer counts the replies, so NO-EVICT cannot spare them.
+                        if (const auto self = weak.lock()) self->Evict();
                       });
                     });
   }
@@ -198,19 +198,22 @@ void Connections::Connection::Evict() {
 void Connections::Connection::Write() {
   writing_bytes_ = session_->output().size();
   owner_.server_.counters.sent_bytes.Add(writing_bytes_);
-  stream_->Write(std::exchange(session_->output(), {}),
-                 [self = shared_from_this()](bool is_written) {
-                   self->writing_bytes_ = 0;
-                   self->CountUnread(0);
-                   is_written ? self->Advance() : self->Close();
-                 });
+  stream_->Write(session_->BeginWrite(), [self = shared_from_this()](bool is_written) {
+    self->writing_bytes_ = 0;
+    self->CountUnread(0);
+    self->session_->EndWrite();
+    is_written ? self->Advance() : self->Close();
+  });
 }
 
 void Connections::Connection::Close() {
   if (std::exchange(is_closed_, true)) return;
   const auto self = shared_from_this();
   stream_->Close();
-  if (session_ != nullptr) session_->Quit();
+  if (session_ != nullptr) {
+    session_->Quit();
+    session_->DropReplies();
+  }
   owner_.server_.engine.executor.Cancel(login_timer_);
   CountUnread(0);
   owner_.held_bytes_ -= held_bytes_;

@@ -270,6 +270,12 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
     reply.Reset();
     reply.Error(ReplyTooLarge().message());
   }
+  if (const size_t bytes = replies().size() - reply_at;
+      bytes > LargeReads::kSmallBytesMax && slot.has_value() && !ClaimReply(bytes)) {
+    reply.Reset();
+    replies().shrink_to_fit();
+    return false;
+  }
   if (is_tracked) tracked_->Note(used);
   if (keyspace.hits() > 0) engine.counters.hits.Add();
   if (keyspace.misses() > 0) engine.counters.misses.Add();
@@ -277,6 +283,40 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
   if (replies()[reply_at] == '-') tally_.NoteError(replies().c_str() + reply_at + 1);
   if (HasKeys(*request.command)) CountKeysOfCommand(server_, client_.database, request);
   return true;
+}
+
+bool Session::ClaimReply(size_t bytes) {
+  auto claim = std::make_shared<LargeReads::Claim>(server_.engine.store.shared().large_reads,
+                                                   claimed_bytes_);
+  if (!claim->TryGrow(bytes)) {
+    refused_bytes_ = bytes;
+    return false;
+  }
+  claim->HoldReply(bytes);
+  KeepClaim(std::move(claim), bytes);
+  return true;
+}
+
+void Session::KeepClaim(std::shared_ptr<LargeReads::Claim> claim, size_t bytes) {
+  if (is_muted_) return std::string().swap(discarded_);
+  claims_.emplace_back(std::move(claim), bytes);
+  claimed_bytes_ += bytes;
+}
+
+void Session::ReleaseClaims(size_t count) {
+  for (size_t i = 0; i < count; ++i) claimed_bytes_ -= claims_[i].second;
+  claims_.erase(claims_.begin(), claims_.begin() + static_cast<ptrdiff_t>(count));
+}
+
+std::string Session::BeginWrite() {
+  writing_claims_ = claims_.size();
+  return std::exchange(output_, {});
+}
+
+void Session::DropReplies() {
+  std::string().swap(output_);
+  writing_claims_ = 0;
+  ReleaseClaims(claims_.size());
 }
 
 // Only a read that goes alone can bring a lease, but a pipeline of such reads would be slow. After
@@ -294,9 +334,11 @@ void Session::ReadOneKey(Request request) {
     return SubmitPipeline(std::move(request));
   is_waiting_ = true;
   running_bytes_ = BytesOf(request.arguments);
-  store.Get(key, [self = shared_from_this(),
-                  request = std::move(request)](absl::StatusOr<Slot> slot) mutable {
+  auto take = [self = shared_from_this(),
+               request = std::move(request)](absl::StatusOr<Slot> slot) mutable {
     const absl::Status status = slot.status();
+    if (absl::IsResourceExhausted(status) && status == LacksMemory())
+      self->refused_bytes_ = self->server_.engine.store.last_dropped_bytes();
     const bool may_wait =
         absl::IsUnavailable(status) &&
         WaiterElapsed(self->began_, self->server_.engine.clock.Now()) < kImmediateFailureMax;
@@ -309,7 +351,8 @@ void Session::ReadOneKey(Request request) {
     self->queueing_ = self->server_.engine.store.last_queueing();
     self->has_missed_ = !self->pending_.empty();
     self->Resume(status);
-  });
+  };
+  store.Get(key, std::move(take), /*may_drop=*/true);
 }
 
 void Session::SubmitPipeline(Request first) {
@@ -351,6 +394,8 @@ void Session::Submit(Job job) {
   job.touches_keys = client_.touches_keys || std::ranges::any_of(job.requests, IsTouch);
   const auto writes = [](const Request& each) { return each.command->Has(kWrites); };
   if (is_tracking() && std::ranges::any_of(job.requests, writes)) tracked_->BeginWrites();
+  job.unsent_bytes = claimed_bytes_;
+  job.expected_bytes = std::exchange(refused_bytes_, 0);
   job.submitted = began_;
   // If the awaited job was only slow, the client may still be reading, and the rest runs too.
   if (!*has_given_up_) job.has_given_up = has_given_up_;
@@ -375,15 +420,19 @@ void Session::JobEnded(Job& job) {
     if (is_tracking()) tracked_->EndWrites();
     return Block(*std::move(job.wait));
   }
-  if (!job.wait.has_value()) replies() += job.output;
-  fitting_requests_ = 1 + kPipelineRepliesBytesMax * job.taken / (job.output.size() + 1);
+  const size_t reply_bytes = job.output.size();
+  fitting_requests_ = 1 + kPipelineRepliesBytesMax * job.taken / (reply_bytes + 1);
   for (; job.requests.size() > job.taken; job.requests.pop_back())
     GiveBack(std::move(job.requests.back().arguments));
+  CountCommandsOf(job);
+  if (!job.wait.has_value()) {
+    replies().empty() ? replies() = std::move(job.output) : replies() += job.output;
+    if (job.claim != nullptr) KeepClaim(std::move(job.claim), reply_bytes);
+  }
   if (is_tracking()) {
     for (const UsedKey& used : job.used) tracked_->Note(used);
     tracked_->EndWrites();
   }
-  CountCommandsOf(job);
   client_.database = job.final_database;
   if (job.is_of_scripts()) {
     gathering_.Begin(server_.engine.executor,

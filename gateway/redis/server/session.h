@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "gateway/redis/server/blocked_command.h"
@@ -51,6 +52,11 @@ class Session : public std::enable_shared_from_this<Session> {
   bool is_spared() const { return client_.is_spared; }
   // The replies that the connection has not taken yet.
   std::string& output() { return output_; }
+  // Returns the replies for a write. The large ones keep their claims until EndWrite.
+  std::string BeginWrite();
+  void EndWrite() { ReleaseClaims(std::exchange(writing_claims_, 0)); }
+  // Reports that no further reply will be written.
+  void DropReplies();
   bool is_idle() const { return !is_waiting_ && pending_.empty(); }
   bool is_in_multi() const { return multi_.has_value(); }
   bool is_blocked() const { return blocked_ != nullptr && blocked_->is_asleep(); }
@@ -79,8 +85,13 @@ class Session : public std::enable_shared_from_this<Session> {
   void StartServerCommand(Request request);
 
   // Runs a command that needs no key, or only reads the one in `slot`. Returns false if that key
-  // may have expired or lacks pages, which needs a transaction.
+  // may have expired or lacks pages, or if the reply has to wait for memory, which needs a
+  // transaction.
   bool RunAlone(const Request& request, std::optional<Slot> slot);
+  // Claims the memory of a large reply that RunAlone has written. Returns false if it has to wait.
+  bool ClaimReply(size_t bytes);
+  void KeepClaim(std::shared_ptr<LargeReads::Claim> claim, size_t bytes);
+  void ReleaseClaims(size_t count);
   void ReadOneKey(Request request);
   void SubmitPipeline(Request first);
   void Submit(Job job);
@@ -114,6 +125,11 @@ class Session : public std::enable_shared_from_this<Session> {
   std::deque<Arguments> pending_;
   std::string output_;
   std::string discarded_;
+  // The claims and sizes of the large replies that the client has not taken, oldest first.
+  std::vector<std::pair<std::shared_ptr<LargeReads::Claim>, size_t>> claims_;
+  size_t writing_claims_ = 0;
+  size_t claimed_bytes_ = 0;
+  size_t refused_bytes_ = 0;  // of the reply for which the next job has to wait
   CommandTally tally_{server_.counters, client_};
   std::optional<MultiQueue> multi_;
   std::shared_ptr<BlockedCommand> blocked_;

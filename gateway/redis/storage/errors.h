@@ -18,6 +18,11 @@ inline bool IsConflict(const absl::Status& status) {
   return status.message() == Conflict().message();
 }
 
+// Ends an attempt that has to wait for memory (large_reads.h). No client gets this error.
+inline absl::Status LacksMemory() {
+  return absl::ResourceExhaustedError("TRYAGAIN the gateway is busy with other large reads");
+}
+
 // Returns true if the client gets no reply and loses its connection, as when a Redis server dies.
 // The refusal of a full or overloaded machine is a reply instead, because it names its cause.
 inline bool IsOutage(const absl::Status& status) {

@@ -11,6 +11,7 @@
 #include "common/process/features.h"
 #include "gateway/data/data_door.h"
 #include "gateway/redis/storage/staged_pages.h"
+#include "gateway/workers/buffer_limits.h"
 #include "model/item_codec.h"
 #include "redis/items/actions.h"
 #include "ringleader/data/v1/redis.pb.h"
@@ -119,19 +120,37 @@ absl::StatusOr<Slot> Store::SlotOf(const Key& key, const Response& response, boo
 }
 
 void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest request, Answered done,
-                    flow::Callers writers) {
+                    flow::Callers writers, bool may_drop) {
   request.set_timeout_ms(timeout_ms_);
-  databases_.WhenReady(
-      databases, [this, &worker, request = std::move(request), writers = std::move(writers),
-                  done = std::move(done)](const absl::Status& ready) mutable {
-        if (!ready.ok()) return done(ready);
-        auto take = [this, sent = clock_.Now(), done = std::move(done)](Response response) mutable {
-          executor_.Post(
-              [this, sent, response = std::move(response), done = std::move(done)]() mutable {
-                Finish(std::move(response), sent, std::move(done));
-              });
-        };
-        worker.ExecuteFor(std::move(writers), std::move(request), std::move(take));
+  databases_.WhenReady(databases, [this, &worker, may_drop, request = std::move(request),
+                                   writers = std::move(writers),
+                                   done = std::move(done)](const absl::Status& ready) mutable {
+    if (!ready.ok()) return done(ready);
+    auto take = [this, may_drop, sent = clock_.Now(),
+                 done = std::move(done)](Response response) mutable {
+      Deliver(std::move(response), sent, may_drop, std::move(done));
+    };
+    worker.ExecuteFor(std::move(writers), std::move(request), std::move(take));
+  });
+}
+
+void Store::Deliver(Response response, const Instant& sent, bool may_drop, Answered done) {
+  size_t bytes = response.item().size();
+  for (const Response& result : response.results()) bytes += result.item().size();
+  if (!may_drop || bytes <= LargeReads::kSmallBytesMax) {
+    bytes = 0;
+  } else if (delivered_bytes_ < gateway::BufferLimit(32 << 20, 4 << 20)) {
+    delivered_bytes_ += bytes;
+  } else {
+    return executor_.Post([this, bytes, done = std::move(done)]() mutable {
+      last_dropped_bytes_ = bytes;
+      done(LacksMemory());
+    });
+  }
+  executor_.Post(
+      [this, sent, bytes, response = std::move(response), done = std::move(done)]() mutable {
+        Finish(std::move(response), sent, std::move(done));
+        if (bytes != 0) delivered_bytes_ -= bytes;
       });
 }
 
@@ -166,14 +185,16 @@ std::optional<Slot> Store::FindCached(const Key& key) {
   return slot;
 }
 
-void Store::Get(const Key& key, Callback<Slot> done) {
+void Store::Get(const Key& key, Callback<Slot> done, bool may_drop) {
   DataRequest request = GetRequest(key);
   request.set_wants_time(true);
   gateway::Worker* const caching = door_.CacheOf(HashOf(key));
-  Execute(caching == nullptr ? worker_ : *caching, 1U << key.database, std::move(request),
-          [this, key, done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
-            done(response.ok() ? SlotOf(key, *response) : response.status());
-          });
+  Execute(
+      caching == nullptr ? worker_ : *caching, 1U << key.database, std::move(request),
+      [this, key, done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+        done(response.ok() ? SlotOf(key, *response) : response.status());
+      },
+      {}, may_drop);
 }
 
 void Store::Read(const Key& key, Callback<Slot> done) {
@@ -248,7 +269,7 @@ void Store::Load(const std::vector<Key>& keys, const std::vector<Record>& record
     }
     done(std::move(snapshot));
   };
-  Execute(worker_, databases, std::move(request), std::move(take));
+  Execute(worker_, databases, std::move(request), std::move(take), {}, options.may_drop);
 }
 
 absl::StatusOr<DataRequest> Store::ActionOf(const Key& key, const Slot& slot,

@@ -12,6 +12,7 @@
 #ifndef RINGLEADER_GATEWAY_REDIS_STORAGE_STORE_H_
 #define RINGLEADER_GATEWAY_REDIS_STORAGE_STORE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -46,6 +47,9 @@ struct LoadOptions {
   std::optional<Priority> reserves = {};
   // Each of these keys gets a placeholder instead of its value. The set outlives the read.
   const std::set<Key>* valueless = nullptr;
+  // A read's size is unknown until it is answered. With this option, a large response is dropped
+  // while this thread is behind with other large ones, and the read fails with LacksMemory.
+  bool may_drop = false;
 };
 struct CommitOptions {
   std::optional<Priority> priority = {};
@@ -117,7 +121,8 @@ class Store {
   // These two read one key linearizably, without a version. The value may have expired. FindCached
   // returns nothing unless the key is leased to this gateway; Get may obtain a lease.
   std::optional<Slot> FindCached(const Key& key);
-  void Get(const Key& key, Callback<Slot> done);
+  // `may_drop` is as in LoadOptions.
+  void Get(const Key& key, Callback<Slot> done, bool may_drop = false);
   // Tries both in turn. Unlike the other functions, it may call `done` at once.
   void Read(const Key& key, Callback<Slot> done);
 
@@ -161,13 +166,17 @@ class Store {
   // Returns how long the last answered request has spent in queues, here and at its node. Waits for
   // a disk, a lease, a lock, the followers or an election do not count.
   Duration last_queueing() const { return last_queueing_; }
+  // Returns the size of the response whose read has just failed with LacksMemory.
+  size_t last_dropped_bytes() const { return last_dropped_bytes_; }
 
  private:
   using Answered = Callback<data::v1::Response>;
 
   // Creates the tables whose bits are set in `databases` first.
   void Execute(gateway::Worker& worker, uint32_t databases, data::v1::Request request,
-               Answered done, flow::Callers writers = {});
+               Answered done, flow::Callers writers = {}, bool may_drop = false);
+  // Runs on a worker's thread, and passes the response to this store's.
+  void Deliver(data::v1::Response response, const Instant& sent, bool may_drop, Answered done);
   void Finish(data::v1::Response response, const Instant& sent, Answered done);
   void Send(uint32_t databases, data::v1::Request request, Done done, flow::Callers callers = {});
   void ContinueScan(data::v1::Request request, Page page, Callback<Page> done);
@@ -187,6 +196,8 @@ class Store {
   SharedState& shared_;
   uint32_t timeout_ms_ = 0;
   Duration last_queueing_{0};
+  size_t last_dropped_bytes_ = 0;
+  std::atomic<size_t> delivered_bytes_{0};  // of the large responses that wait for this thread
   int64_t answered_ms_ = 0;  // the nodes' time when this store last got a response with one
   model::Item cached_key_;   // kept only to save its allocations
 };
