@@ -113,8 +113,9 @@ class Schedule:
     def next_of(self, jobs: list[Job]) -> Job | None:
         """Returns the first of the waiting jobs that may start now."""
         running = [each for each in self.jobs if each.started is not None and each.seconds is None]
-        # Exclusive jobs take turns, so together they may last longer than all the others.
-        for job in sorted(filter(self.is_ready, jobs), key=lambda each: not each.suite.exclusive):
+        # Exclusive jobs take turns, so together they may last longer than all the others. Those of them that run
+        # alone come first, because the lane empties while one waits.
+        for job in sorted(filter(self.is_ready, jobs), key=lambda each: -each.suite.exclusive * (1 + each.suite.alone)):
             if not any(take_turns(job.suite, each.suite) for each in running):
                 return job
             if job.suite.alone:  # Later jobs would keep the lane busy, and it would start last.
