@@ -287,7 +287,7 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
 
 bool Session::ClaimReply(size_t bytes) {
   auto claim = std::make_shared<LargeReads::Claim>(server_.engine.store.shared().large_reads,
-                                                   claimed_bytes_);
+                                                   claims_.bytes());
   if (!claim->TryGrow(bytes)) {
     refused_bytes_ = bytes;
     return false;
@@ -299,24 +299,17 @@ bool Session::ClaimReply(size_t bytes) {
 
 void Session::KeepClaim(std::shared_ptr<LargeReads::Claim> claim, size_t bytes) {
   if (is_muted_) return std::string().swap(discarded_);
-  claims_.emplace_back(std::move(claim), bytes);
-  claimed_bytes_ += bytes;
-}
-
-void Session::ReleaseClaims(size_t count) {
-  for (size_t i = 0; i < count; ++i) claimed_bytes_ -= claims_[i].second;
-  claims_.erase(claims_.begin(), claims_.begin() + static_cast<ptrdiff_t>(count));
+  claims_.Keep(std::move(claim), bytes);
 }
 
 std::string Session::BeginWrite() {
-  writing_claims_ = claims_.size();
+  claims_.BeginWrite();
   return std::exchange(output_, {});
 }
 
 void Session::DropReplies() {
   std::string().swap(output_);
-  writing_claims_ = 0;
-  ReleaseClaims(claims_.size());
+  claims_ = {};
 }
 
 // Only a read that goes alone can bring a lease, but a pipeline of such reads would be slow. After
@@ -394,7 +387,7 @@ void Session::Submit(Job job) {
   job.touches_keys = client_.touches_keys || std::ranges::any_of(job.requests, IsTouch);
   const auto writes = [](const Request& each) { return each.command->Has(kWrites); };
   if (is_tracking() && std::ranges::any_of(job.requests, writes)) tracked_->BeginWrites();
-  job.unsent_bytes = claimed_bytes_;
+  job.unsent_bytes = claims_.bytes();
   job.expected_bytes = std::exchange(refused_bytes_, 0);
   job.submitted = began_;
   // If the awaited job was only slow, the client may still be reading, and the rest runs too.

@@ -19,6 +19,7 @@
 #include "gateway/redis/server/command_tally.h"
 #include "gateway/redis/server/multi_queue.h"
 #include "gateway/redis/server/redirects.h"
+#include "gateway/redis/server/reply_claims.h"
 #include "gateway/redis/server/script_gathering.h"
 #include "gateway/redis/server/subscriptions.h"
 #include "gateway/redis/server/tracked_keys.h"
@@ -54,7 +55,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::string& output() { return output_; }
   // Returns the replies for a write. The large ones keep their claims until EndWrite.
   std::string BeginWrite();
-  void EndWrite() { ReleaseClaims(std::exchange(writing_claims_, 0)); }
+  void EndWrite() { claims_.EndWrite(); }
   // Reports that no further reply will be written.
   void DropReplies();
   bool is_idle() const { return !is_waiting_ && pending_.empty(); }
@@ -91,7 +92,6 @@ class Session : public std::enable_shared_from_this<Session> {
   // Claims the memory of a large reply that RunAlone has written. Returns false if it has to wait.
   bool ClaimReply(size_t bytes);
   void KeepClaim(std::shared_ptr<LargeReads::Claim> claim, size_t bytes);
-  void ReleaseClaims(size_t count);
   void ReadOneKey(Request request);
   void SubmitPipeline(Request first);
   void Submit(Job job);
@@ -125,10 +125,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::deque<Arguments> pending_;
   std::string output_;
   std::string discarded_;
-  // The claims and sizes of the large replies that the client has not taken, oldest first.
-  std::vector<std::pair<std::shared_ptr<LargeReads::Claim>, size_t>> claims_;
-  size_t writing_claims_ = 0;
-  size_t claimed_bytes_ = 0;
+  ReplyClaims claims_;
   size_t refused_bytes_ = 0;  // of the reply for which the next job has to wait
   CommandTally tally_{server_.counters, client_};
   std::optional<MultiQueue> multi_;
