@@ -94,10 +94,11 @@ def in_depth(test):
 
 
 def launcher_of_tests() -> list[str]:
-    """Returns the words with which a command of the tests gets the programs that this one uses."""
-    if sanitizer := re.search(r"/build-(asan|tsan)/bin$", BIN):
-        return ["tests/cluster/sanitized", sanitizer[1]]
-    return ["env", f"RINGLEADER_TEST_BIN={BIN}"] if "RINGLEADER_TEST_BIN" in os.environ else []
+    """Returns the words with which a command of the tests gets the programs and the cases that this one uses."""
+    sanitizer = re.search(r"/build-(asan|tsan)/bin$", BIN)
+    names = ["SEED", "CARELESS_SEED", "DAMAGE_ALL"] + ["RINGLEADER_TEST_BIN"] * (not sanitizer)
+    settings = [f"{name}={os.environ[name]}" for name in names if name in os.environ]
+    return ["env"] * bool(settings) + settings + (["tests/cluster/sanitized", sanitizer[1]] if sanitizer else [])
 
 
 class SharedCluster:

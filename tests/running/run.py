@@ -118,7 +118,8 @@ class Run:
             print(f"Stopped: {len(unfinished)} commands have not run, and count as failed.{resumes}")
             self.counts.failed += len(unfinished)
         if os.environ.get("CI") and self.counts.skipped:
-            print(f"{self.counts.skipped} skipped: in CI nothing may be")
+            for job in filter(lambda each: each.counts.skipped, self.jobs):
+                print(f"Skipped tests, which CI does not allow: {job.repetition}")
             self.counts = Counts(self.counts.passed, self.counts.failed + self.counts.skipped)
 
     def run(self) -> Counts:
