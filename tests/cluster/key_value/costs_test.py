@@ -3,6 +3,7 @@ requests and in bytes of log."""
 
 import asyncio
 import contextlib
+import functools
 import itertools
 import json
 import statistics
@@ -135,23 +136,24 @@ class CostsTest(unittest.IsolatedAsyncioTestCase):
         return statistics.median(sizes)
 
     async def test_a_release_passes_the_lock_to_a_waiter_of_its_server_in_one_write(self):
-        """The stream of the table shows each write. A waiter may not be ready, so one such hand-over is enough."""
+        """The stream of the table shows each write. A listed waiter may not be ready yet, so the median counts."""
         def states():
             rows = self.cluster.ringctl("--output", "json", "history", "passed", "one", "--limit", "1000").stdout
             return ["holder" in row["item"] for row in map(json.loads, rows.splitlines())]
 
         self.cluster.ringctl("table", "create", "passed", "--key", "name:S", "--stream", "new-and-old-images")
-        lock = await self.kv.lock("one", table="passed", term=3600)
-        for _ in range(20):
+        lock, times_free = await self.kv.lock("one", table="passed", term=3600), []
+        show = functools.partial(self.cluster.ringctl, "locks", "show", "one", "--table", "passed")
+        for _ in range(7):
             waiter = asyncio.ensure_future(self.kv.lock("one", table="passed", term=3600))
-            await asyncio.sleep(0.5)
+            await asyncio.to_thread(until, lambda: "waiter" in show().stdout)
             free, token = states().count(False), lock.token
             await lock.release()
             lock = await asyncio.wait_for(waiter, WAIT_S)
             self.assertGreater(lock.token, token)
-            if states().count(False) == free:
-                return await lock.release()
-        self.fail("each release has left the lock free")
+            times_free.append(states().count(False) - free)
+        await lock.release()
+        self.assertEqual(statistics.median(times_free), 0, times_free)
 
     async def test_the_log_of_a_hand_over_does_not_grow_with_the_queue(self):
         few, many = await self.log_of_a_hand_over(10), await self.log_of_a_hand_over(300)

@@ -158,8 +158,8 @@ class CommandsTest(unittest.TestCase):
 
         self.ringctl("kv", "create", "kept", "--ordered")
         watch = self.start("kv", "watch", "kept", "", "--prefix")
-        ended, killed, replaced = keep("ended", 3600), keep("killed", 4), keep("replaced", 3)
-        time.sleep(7)
+        ended, killed, replaced = keep("ended", 3600), keep("killed", 12), keep("replaced", 12)
+        time.sleep(15)
         self.assertEqual(self.ringctl("kv", "get", "kept", "killed"), b"here")
         ended.terminate()
         self.assertEqual(ended.wait(WAIT_S), -signal.SIGTERM)

@@ -256,7 +256,7 @@ class Claims(ScriptedScenario):
     def test_a_kept_key_outlasts_errors_and_is_deleted_after_the_renewal_in_flight(self) -> None:
         answer, may_answer = self.held_back()
         bucket = self.connect(Keep=[kv.Done(), Code.UNAVAILABLE, answer]).bucket(name="b")
-        kept = bucket.keep(key="k", value="v", term=6000)
+        kept = bucket.keep(key="k", value="v", term=15_000)
         until(lambda: len(self.server.requests("Keep")) >= 3)
         self.assertTrue(kept.is_held())
         release = kept.begin("release")

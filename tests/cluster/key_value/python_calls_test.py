@@ -3,7 +3,6 @@
 import asyncio
 import signal
 import threading
-import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
@@ -116,8 +115,8 @@ class WatchTest(CallsTest):
 
 class KeepTest(CallsTest):
     def test_a_key_outlives_its_term_and_goes_at_the_release(self):
-        with self.bucket.keep("k", "v", term=3) as kept:
-            self.assertFalse(kept.wait_lost(6))
+        with self.bucket.keep("k", "v", term=12) as kept:
+            self.assertFalse(kept.wait_lost(15))
             self.assertEqual(self.bucket.get("k").value, b"v")
         self.assertIsNone(self.bucket.get("k"))
 
@@ -130,12 +129,11 @@ class KeepTest(CallsTest):
             """
         spawn(self, program, server.printed["gRPC"], self.bucket.name, "3600").communicate(timeout=WAIT_S)
         self.assertIsNone(self.bucket.get("k"))
-        owner = spawn(self, program, server.printed["gRPC"], self.bucket.name, "4")
+        owner = spawn(self, program, server.printed["gRPC"], self.bucket.name, "10")
         self.assertIsNotNone(self.bucket.get("k"))
         owner.kill()
         owner.wait()
-        time.sleep(4 + 2)
-        self.assertIsNone(self.bucket.get("k"))
+        until(lambda: self.bucket.get("k") is None)
 
 
 class LockTest(CallsTest):

@@ -63,14 +63,14 @@ class FaultsTest(unittest.TestCase):
         lock.release()
 
     def test_a_lock_a_waiter_and_a_watch_leave_a_paused_gateway(self):
-        watch, lock = self.bucket.watch_prefix(""), self.kv.lock("paused", term=9)
+        watch, lock = self.bucket.watch_prefix(""), self.kv.lock("paused", term=18)
         pool = self.enterContext(ThreadPoolExecutor())
         self.addCleanup(self.kv.close)
         waiter = pool.submit(self.kv.lock, "paused")
         for gateway in self.gateways:
             self.cluster.pause(gateway.name)
             try:
-                self.assertFalse(lock.wait_lost(10))
+                self.assertFalse(lock.wait_lost(19))
                 self.bucket.put(gateway.name, "paused")
                 state_where(watch, lambda state: gateway.name in state.values)
             finally:

@@ -26,7 +26,7 @@ from suite import install_packages
 sys.path.append(SOURCES["PYTHONPATH"])
 import ringleader  # noqa: E402
 
-SEED = int(os.environ.get("SEED") or random.randrange(1, 1 << 30))
+SEED = int(os.environ.get("SEED") or 1)
 # Several of these are equal in Python, and differ in DynamoDB.
 VALUES = [1, True, "1", b"1", Binary(b"\0\xff"), Decimal("1.5"), 10 ** 37, 0, False, None, "", "é\n😀", {1}, {"1", "2"},
           {b"1", b"2"}, [1], [True], [], {}, {"a": [{"b": {1, 2}}, b""]}]

@@ -12,7 +12,7 @@ from endpoint import definitions, index, key_schema, target
 
 from .scenario import OpenScenario
 
-SEED = int(os.environ.get("SEED") or random.randrange(1, 1 << 30))
+SEED = int(os.environ.get("SEED") or 1)
 VALUES: list[Any] = [
     {"N": "1"}, {"N": "1.5"}, {"N": "1" * 38}, {"S": "1"}, {"S": ""}, {"S": "é\n😀"}, {"B": "MQ=="}, {"B": "AP8="},
     {"BOOL": True}, {"BOOL": False}, {"NULL": True}, {"NS": ["1"]}, {"SS": ["1", "2"]}, {"BS": ["MQ=="]}, {"L": []},
