@@ -58,7 +58,7 @@ class EntranceTest(unittest.TestCase):
 
     def test_the_first_five_minutes(self) -> None:
         with self.cluster:
-            for step in (self.readme, self.tutorial, self.grafana, self.stop):
+            for step in (self.readme, self.tutorial, self.grafana, self.secure, self.stop):
                 step()
                 self.cluster.report(step.__name__)
 
@@ -99,6 +99,16 @@ class EntranceTest(unittest.TestCase):
             if re.search(r"!=|>", query):
                 query = f"({query}) or vector(0)"
             self.cluster.await_metric(query.replace("$__rate_interval", "1h"))
+
+    def secure(self) -> None:
+        get = ("ringctl", "get", "music", '{"artist": "Nina Simone", "song": "Sinnerman"}')
+        stranger = dict(self.cluster.environment)
+        self.follow("docs/operations/compose.md", "echo RING_COMPOSE_SECURE=true")
+        self.cluster.source_root_env()
+        self.cluster.await_health()
+        self.assertIn("1965", self.cluster.run(*get).stdout)
+        self.cluster.environment = stranger
+        self.assertNotEqual(self.cluster.run(*get, check=False).returncode, 0)
 
     def stop(self) -> None:
         # No node is left to take over leadership, so a longer wait shows nothing more.

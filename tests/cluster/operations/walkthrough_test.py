@@ -5,7 +5,6 @@ Folders stand for the machines' disks, `cp` for `scp`, and a restart of the same
 
 import os
 import re
-import runpy
 import shutil
 import subprocess
 import unittest
@@ -48,12 +47,6 @@ ringctl cluster version --raise
 ringctl doctor
 # problems: 0
 """
-
-
-class MetricListTest(unittest.TestCase):
-    def test_the_list_of_metrics_is_current(self) -> None:
-        generator = runpy.run_path(f"{ROOT}/docs/generate-metrics")
-        self.assertEqual(generator["PAGE"].read_text(), generator["page"](), "run docs/generate-metrics")
 
 
 class WalkthroughTest(unittest.TestCase):

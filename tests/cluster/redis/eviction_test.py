@@ -67,9 +67,15 @@ class EvictionTest(RedisTest):
                          {"maxmemory": str(290 << 10), "maxmemory-policy": "noeviction"})
         self.assertRaisesRegex(redis.ResponseError, "allkeys-lru", client.config_set, "maxmemory-policy", "allkeys-ttl")
 
+    def test_the_policies_by_expiry_and_by_chance_choose_their_keys(self) -> None:
+        self.check_choices("volatile-ttl", "allkeys-random")
+
     @in_depth
-    def test_the_other_policies_choose_their_keys(self) -> None:
-        for policy in ("volatile-ttl", "volatile-lfu", "allkeys-lfu", "volatile-random", "allkeys-random"):
+    def test_the_remaining_policies_choose_their_keys(self) -> None:
+        self.check_choices("volatile-lfu", "allkeys-lfu", "volatile-random")
+
+    def check_choices(self, *policies: str) -> None:
+        for policy in policies:
             with self.subTest(policy):
                 self.client(db=10).config_set("maxmemory", 0)
                 client = self.prepare(10, policy)
