@@ -100,10 +100,17 @@ void ArrivalGuard::CutLargest() {
   largest.Subtract(windows);
   for (Receiver* victim : victims) {
     victim->is_cut_ = true;
-    victim->LeaveList();
+    Unlist(*victim);
     cuts_.push_back(std::move(victim->cut_));
   }
   has_cuts_.NotifyOne();
+}
+
+void ArrivalGuard::Unlist(Receiver& call) {
+  if (call.list_ == nullptr) return;
+  std::exchange(call.list_, nullptr)->erase(call.place_);
+  Connection& connection = call.connection();
+  if (connection.waiting.empty() && connection.reading.empty()) connection.balance = 0;
 }
 
 void ArrivalGuard::RunCuts() {
@@ -147,7 +154,7 @@ bool ArrivalGuard::Receiver::Take(uint64_t bytes, bool is_last) {
                         kReceivedOverheadBytes);
   if (is_last) {
     MutexLock lock(guard_.mutex_);
-    LeaveList();
+    guard_.Unlist(*this);
   }
   return !is_cut_;
 }
@@ -157,17 +164,11 @@ void ArrivalGuard::Receiver::EndReading() {
   if (list_ == nullptr) return;
   const bool has_read = list_ == &connection().reading;
   connection().Subtract(has_read ? connection().held() / std::ssize(*list_) : kStepBytes);
-  LeaveList();
+  guard_.Unlist(*this);
 }
 
 void ArrivalGuard::Receiver::CountSent(uint64_t bytes) {
   connection().Subtract(static_cast<int64_t>(bytes / kBytesPerOverheadByte) + kSentOverheadBytes);
-}
-
-void ArrivalGuard::Receiver::LeaveList() {
-  if (list_ == nullptr) return;
-  std::exchange(list_, nullptr)->erase(place_);
-  if (connection().waiting.empty() && connection().reading.empty()) connection().balance = 0;
 }
 
 }  // namespace ringleader

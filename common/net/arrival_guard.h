@@ -60,6 +60,7 @@ class ArrivalGuard {
   using Connections = std::map<std::pair<uint16_t, std::string>, Connection>;
 
   void CutLargest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Unlist(Receiver& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void RunCuts();
 
   const int64_t bytes_max_;
@@ -93,7 +94,6 @@ class ArrivalGuard::Receiver {
   friend class ArrivalGuard;
 
   Connection& connection() const { return entry_->second; }
-  void LeaveList() ABSL_EXCLUSIVE_LOCKS_REQUIRED(guard_.mutex_);
 
   ArrivalGuard& guard_;
   Connections::iterator entry_;
