@@ -9,6 +9,7 @@ import tempfile
 import threading
 import time
 import unittest
+from pathlib import Path
 from typing import Any
 
 from clocks_test import FakeTimeCluster
@@ -54,6 +55,15 @@ def put_expiring(region: Region, key: str, seconds: int) -> None:
     region.cluster.ringctl("put", "orders", json.dumps({"id": key, "until": int(time.time()) + seconds}))
 
 
+def await_clock_ahead(region: Region, seconds: int) -> None:
+    """A node follows a jump of its clock only when the metadata leader has confirmed it."""
+    region.create_table("clock")
+    region.dynamodb.update_time_to_live(TableName="clock",
+                                        TimeToLiveSpecification={"Enabled": True, "AttributeName": "until"})
+    region.cluster.ringctl("put", "clock", json.dumps({"id": "due", "until": int(time.time()) + seconds}))
+    await_true(120, lambda: not region.items("clock"), lambda: "nothing expires")
+
+
 def active_indexes(region: Region) -> set[str]:
     indexes = region.describe("orders").get("GlobalSecondaryIndexes", [])
     return {index["IndexName"] for index in indexes if index["IndexStatus"] == "ACTIVE"}
@@ -92,13 +102,18 @@ class BadDayTest(unittest.TestCase):
         for name in cluster.commands:
             cluster.kill(name)
         for name in cluster.commands:
+            # A directory that is made after the removal could get the same inode, and would not look like a copy.
+            copy = shutil.copytree(f"{source}/{name}", f"{target}/{name}.copy")
             shutil.rmtree(f"{target}/{name}", ignore_errors=True)
-            shutil.copytree(f"{source}/{name}", f"{target}/{name}")
+            Path(copy).rename(f"{target}/{name}")
+        for name in cluster.commands:
             cluster.start(name)
-        if target == cluster.directory:  # Replication waits, because copied files may be a second cluster.
-            await_true(120, lambda: "confirm-move" in cluster.ringctl("health", check=False).stdout, cluster.status)
-            cluster.ringctl("cluster", "confirm-move")
-        cluster.await_health(120)
+        if target != cluster.directory:
+            return cluster.await_health(120)
+        # Replication waits, because copied files may be a second cluster.
+        await_true(120, lambda: "confirm-move" in cluster.ringctl("health", check=False).stdout, cluster.status)
+        await_true(120, lambda: "old" in cluster.ringctl("scan", "orders", check=False).stdout, cluster.status)
+        self.west.items("orders")  # The coordinator connects to the node too.
 
     def test_a_region_whose_clocks_are_ahead_is_reported_and_expires_nothing_early(self) -> None:
         east, west = self.east, self.west
@@ -167,7 +182,12 @@ class BadDayTest(unittest.TestCase):
         put_expiring(east, "witness", 7 * 3600 + 1)
         await_true(120, lambda: "witness" not in east.items("orders"), lambda: "nothing expires")
         await_equal("orders", east, west)
+        # gRPC repeats no failed connection while libfaketime's clock is ahead of the kernel's.
+        self.set_west_clocks("+0")
         self.copy_disks(self.folder, west.cluster.directory)
+        self.set_west_clocks("+7h")
+        await_clock_ahead(west, 7 * 3600)
+        west.cluster.ringctl("cluster", "confirm-move")
         west.put("orders", "after")
         west.await_repair("orders")
         self.assertEqual(set(await_equal("orders", east, west)), {"lost-own", "lost-other", "after"})
