@@ -253,7 +253,8 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
   }
   SharedState& shared = engine.store.shared();
   Keyspace keyspace(now_ms, now_ms == 0 ? 0 : engine.store.LatestNow(), &shared.pages);
-  if (slot.has_value()) {
+  const bool has_key = slot.has_value();
+  if (has_key) {
     Key key{client_.database, request.arguments[1]};
     if (slot->value.has_value() && (client_.touches_keys || IsTouch(request))) shared.NoteUse(key);
     if (slot->value.has_value() && slot->value->space().generation != 0)
@@ -271,7 +272,7 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
     reply.Error(ReplyTooLarge().message());
   }
   if (const size_t bytes = replies().size() - reply_at;
-      bytes > LargeReads::kSmallBytesMax && slot.has_value() && !ClaimReply(bytes)) {
+      bytes > LargeReads::kSmallBytesMax && has_key && !ClaimReply(bytes)) {
     reply.Reset();
     replies().shrink_to_fit();
     return false;
