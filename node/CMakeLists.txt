@@ -15,7 +15,8 @@ if(LEVELDB_ARCHIVE)
                  _ZN7leveldb8MemTableC1ERKNS_21InternalKeyComparatorE _ZN7leveldb8MemTableD1Ev
                  _ZN7leveldb8MemTable3AddEmNS_9ValueTypeERKNS_5SliceES4_ _ZN7leveldb8MemTable11NewIteratorEv
                  _ZN7leveldb8MemTable3GetERKNS_9LookupKeyEPNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEEPNS_6StatusE
-                 _ZN7leveldb8MemTable22ApproximateMemoryUsageEv)
+                 _ZN7leveldb8MemTable22ApproximateMemoryUsageEv
+                 _ZN7leveldb10BuildTableERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEEPNS_3EnvERKNS_7OptionsEPNS_10TableCacheEPNS_8IteratorEPNS_12FileMetaDataE)
     # The linker does not report a wrapped symbol that no longer exists.
     file(STRINGS ${LEVELDB_ARCHIVE} found REGEX ${symbol} LIMIT_COUNT 1)
     if(NOT found)

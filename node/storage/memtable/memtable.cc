@@ -4,6 +4,8 @@
 #include <array>
 #include <bit>
 #include <cstring>
+#include <new>
+#include <utility>
 
 namespace ringleader {
 namespace {
@@ -16,7 +18,6 @@ constexpr size_t kAppendedMax = 8192;
 constexpr size_t kBlockBytesMin = 4 << 10;
 constexpr size_t kBlockBytesMax = 64 << 10;
 constexpr size_t kTagBytes = sizeof(uint64_t);
-constexpr size_t kSizesBytes = 2 * sizeof(uint32_t);
 constexpr size_t kTreeBytesPerEntry = 32;
 
 template <typename Number>
@@ -24,16 +25,6 @@ Number NumberAt(const char* bytes) {
   Number number = 0;
   std::memcpy(&number, bytes, sizeof(number));
   return number;
-}
-
-template <typename Number>
-char* WriteNumber(Number number, char* to) {
-  std::memcpy(to, &number, sizeof(number));
-  return to + sizeof(number);
-}
-
-std::string_view InternalKeyOf(const char* record) {
-  return {record + kSizesBytes, NumberAt<uint32_t>(record)};
 }
 
 std::string_view UserKeyIn(std::string_view internal_key) {
@@ -44,42 +35,61 @@ uint64_t TagIn(std::string_view internal_key) {
   return NumberAt<uint64_t>(&internal_key[internal_key.size() - kTagBytes]);
 }
 
-std::string_view ValueOfRecord(const char* record) {
-  return {record + kSizesBytes + NumberAt<uint32_t>(record),
-          NumberAt<uint32_t>(record + sizeof(uint32_t))};
-}
-
-void WriteRecord(std::string_view user_key, uint64_t tag, std::string_view value, char* to) {
-  to = WriteNumber(static_cast<uint32_t>(user_key.size() + kTagBytes), to);
-  to = WriteNumber(static_cast<uint32_t>(value.size()), to);
-  to = WriteNumber(tag, std::ranges::copy(user_key, to).out);
-  std::ranges::copy(value, to);
-}
-
 }  // namespace
+
+// The internal key and the value follow it. Only the links change, under the table's lock.
+struct Memtable::Record {
+  Record* older = nullptr;
+  Record* newer = nullptr;
+  uint32_t key_bytes = 0;
+  uint32_t value_bytes = 0;
+
+  static size_t BytesFor(std::string_view user_key, std::string_view value) {
+    const size_t bytes = sizeof(Record) + user_key.size() + kTagBytes + value.size();
+    return (bytes + alignof(Record) - 1) / alignof(Record) * alignof(Record);
+  }
+  static Record* Write(std::string_view user_key, uint64_t tag, std::string_view value, char* to) {
+    auto* const record =
+        new (to) Record{.key_bytes = static_cast<uint32_t>(user_key.size() + kTagBytes),
+                        .value_bytes = static_cast<uint32_t>(value.size())};
+    to = std::ranges::copy(user_key, to + sizeof(Record)).out;
+    std::memcpy(to, &tag, kTagBytes);
+    std::ranges::copy(value, to + kTagBytes);
+    return record;
+  }
+
+  std::string_view key() const { return {reinterpret_cast<const char*>(this + 1), key_bytes}; }
+  std::string_view user_key() const { return UserKeyIn(key()); }
+  std::string_view value() const { return {key().data() + key_bytes, value_bytes}; }
+  // Returns the first version from this one on whose tag is not above `tag`, or null.
+  const Record* AtOrBefore(uint64_t tag) const {
+    const Record* record = this;
+    while (record != nullptr && TagIn(record->key()) > tag) record = record->older;
+    return record;
+  }
+};
 
 bool Memtable::Entry::operator<(const Entry& other) const {
   if (high != other.high) return high < other.high;
   if (low != other.low) return low < other.low;
-  const std::string_view own = InternalKeyOf(record);
-  const std::string_view others = InternalKeyOf(other.record);
-  const int order = UserKeyIn(own).compare(UserKeyIn(others));
-  return order != 0 ? order < 0 : TagIn(own) > TagIn(others);
+  return record->user_key() < other.record->user_key();
 }
 
-Memtable::Entry Memtable::EntryOf(const char* record) {
+Memtable::Entry Memtable::EntryOf(Record* record) {
   std::array<char, 2 * sizeof(uint64_t)> head{};
-  UserKeyIn(InternalKeyOf(record)).copy(head.data(), head.size());
+  record->user_key().copy(head.data(), head.size());
   return {__builtin_bswap64(NumberAt<uint64_t>(head.data())),
           __builtin_bswap64(NumberAt<uint64_t>(&head[sizeof(uint64_t)])), record};
 }
 
-// An insertion invalidates the tree's iterators, so a cursor finds its entry again after one.
+// A new key invalidates the tree's iterators, so a cursor finds its entry again after one.
 class Memtable::Cursor : public leveldb::Iterator {
  public:
   explicit Cursor(Memtable& table) : table_(table) {}
 
-  bool Valid() const override { return entry_.record != nullptr; }
+  void SkipOlderVersions() { skips_older_ = true; }
+
+  bool Valid() const override { return record_ != nullptr; }
   void SeekToFirst() override {
     MutexLock lock(table_.mutex_);
     MoveTo(table_.tree_.begin());
@@ -89,19 +99,25 @@ class Memtable::Cursor : public leveldb::Iterator {
     MoveBefore(table_.tree_.end());
   }
   void Seek(const leveldb::Slice& target) override {
+    const std::string_view sought(target.data(), target.size());
     MutexLock lock(table_.mutex_);
-    MoveTo(table_.LowerBound({target.data(), target.size()}));
+    MoveTo(table_.LowerBound(UserKeyIn(sought)));
+    if (record_ == nullptr || record_->user_key() != UserKeyIn(sought)) return;
+    record_ = record_->AtOrBefore(TagIn(sought));
+    if (record_ == nullptr) MoveTo(std::next(place_));
   }
   void Next() override {
     MutexLock lock(table_.mutex_);
-    MoveTo(std::next(Place()));
+    record_ = skips_older_ ? nullptr : record_->older;
+    if (record_ == nullptr) MoveTo(std::next(Place()));
   }
   void Prev() override {
     MutexLock lock(table_.mutex_);
-    MoveBefore(Place());
+    record_ = record_->newer;
+    if (record_ == nullptr) MoveBefore(Place());
   }
-  leveldb::Slice key() const override { return SliceFrom(InternalKeyOf(entry_.record)); }
-  leveldb::Slice value() const override { return SliceFrom(ValueOfRecord(entry_.record)); }
+  leveldb::Slice key() const override { return SliceFrom(record_->key()); }
+  leveldb::Slice value() const override { return SliceFrom(record_->value()); }
   leveldb::Status status() const override { return {}; }
 
  private:
@@ -114,15 +130,19 @@ class Memtable::Cursor : public leveldb::Iterator {
     place_ = place;
     tree_size_ = table_.tree_.size();
     entry_ = place == table_.tree_.end() ? Entry() : *place;
+    record_ = entry_.record;
   }
   void MoveBefore(Tree::const_iterator place) ABSL_EXCLUSIVE_LOCKS_REQUIRED(table_.mutex_) {
     MoveTo(place == table_.tree_.begin() ? table_.tree_.end() : std::prev(place));
+    while (record_ != nullptr && record_->older != nullptr) record_ = record_->older;
   }
 
   Memtable& table_;
   Entry entry_;
+  const Record* record_ = nullptr;  // one of the entry's versions
   Tree::const_iterator place_;
   size_t tree_size_ = 0;  // when `place_` was set
+  bool skips_older_ = false;
 };
 
 char* Memtable::Allocate(size_t bytes) {
@@ -142,36 +162,46 @@ char* Memtable::Allocate(size_t bytes) {
 
 void Memtable::Add(std::string_view user_key, uint64_t tag, std::string_view value) {
   MutexLock lock(mutex_);
-  char* const record = Allocate(kSizesBytes + user_key.size() + kTagBytes + value.size());
-  WriteRecord(user_key, tag, value, record);
-  appended_.push_back(EntryOf(record));
+  char* const place = Allocate(Record::BytesFor(user_key, value));
+  appended_.push_back(EntryOf(Record::Write(user_key, tag, value, place)));
   if (appended_.size() < kAppendedMax) return;
   InsertAppended();
   appended_.shrink_to_fit();
 }
 
-// The versions of one key are neighbours, so the hint often saves the search.
+// The sort keeps the versions of a key in their order, and the hint often saves the search.
 void Memtable::InsertAppended() {
-  std::sort(appended_.begin(), appended_.end());
+  if (appended_.size() > 1) std::stable_sort(appended_.begin(), appended_.end());
   auto hint = tree_.end();
-  for (const Entry& entry : appended_) hint = std::next(tree_.insert(hint, entry));
+  for (const Entry& entry : appended_) {
+    const auto place = tree_.insert(hint, entry);
+    if (place->record != entry.record) {
+      place->record->newer = entry.record;
+      entry.record->older = std::exchange(place->record, entry.record);
+    }
+    hint = std::next(place);
+  }
   appended_.clear();
 }
 
-Memtable::Tree::const_iterator Memtable::LowerBound(std::string_view internal_key) {
-  sought_.resize(kSizesBytes + internal_key.size());
-  WriteRecord(UserKeyIn(internal_key), TagIn(internal_key), "", sought_.data());
-  return tree_.lower_bound(EntryOf(sought_.data()));
+Memtable::Tree::const_iterator Memtable::LowerBound(std::string_view user_key) {
+  sought_.resize(Record::BytesFor(user_key, ""));
+  return tree_.lower_bound(EntryOf(Record::Write(user_key, 0, "", sought_.data())));
 }
 
 std::optional<Memtable::Version> Memtable::Find(std::string_view internal_key) {
+  const std::string_view user_key = UserKeyIn(internal_key);
   MutexLock lock(mutex_);
   InsertAppended();
-  const auto found = LowerBound(internal_key);
-  if (found == tree_.end()) return std::nullopt;
-  const std::string_view key = InternalKeyOf(found->record);
-  if (UserKeyIn(key) != UserKeyIn(internal_key)) return std::nullopt;
-  return Version{TagIn(key), ValueOfRecord(found->record)};
+  const auto found = LowerBound(user_key);
+  if (found == tree_.end() || found->record->user_key() != user_key) return std::nullopt;
+  const Record* const record = found->record->AtOrBefore(TagIn(internal_key));
+  if (record == nullptr) return std::nullopt;
+  return Version{TagIn(record->key()), record->value()};
+}
+
+void Memtable::SkipOlderVersions(leveldb::Iterator& iterator) {
+  static_cast<Cursor&>(iterator).SkipOlderVersions();
 }
 
 std::unique_ptr<leveldb::Iterator> Memtable::NewIterator() {

@@ -8,6 +8,7 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "common/base/coding.h"
 #include "common/env/random.h"
@@ -71,6 +72,18 @@ TEST(MemtableTest, ItAgreesWithASortedMapWhileItIsWritten) {
     ASSERT_EQ(cursor->value().ToString(), each->second);
   }
   EXPECT_FALSE(cursor->Valid());
+}
+
+TEST(MemtableTest, AFlushSeesOnlyTheNewestVersionOfEachKey) {
+  Memtable table;
+  for (uint64_t tag = 1; tag <= 30'000; ++tag) table.Add(std::to_string(tag % 3), tag, "");
+  const auto cursor = table.NewIterator();
+  Memtable::SkipOlderVersions(*cursor);
+  std::vector<std::string> keys;
+  for (cursor->SeekToFirst(); cursor->Valid(); cursor->Next())
+    keys.push_back(cursor->key().ToString());
+  EXPECT_EQ(keys, (std::vector{InternalKey("0", 30'000), InternalKey("1", 29'998),
+                               InternalKey("2", 29'999)}));
 }
 
 TEST(MemtableTest, AnotherThreadReadsAllEarlierWrites) {
