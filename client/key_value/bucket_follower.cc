@@ -15,6 +15,10 @@ constexpr int kRoundPagesMax = 256;
 constexpr uint64_t kRoundPageBytesMax = 1 << 20;
 // Writes that are faster than the reader would keep it from ever reaching the newest one.
 constexpr int kRoundChangesMax = 256;
+// Prefixes are busy for this long after two changes that were at most this far apart.
+constexpr Duration kBusyPeriod = std::chrono::seconds(2);
+// A response without changes that comes sooner was not held, so repeating its request would spin.
+constexpr Duration kHeldMin = std::chrono::milliseconds(50);
 // A lease covers the whole bucket, so its query can ask for keys that are unlikely to exist.
 constexpr absl::string_view kLeasedPrefix = "ringleader:lease";
 
@@ -32,6 +36,7 @@ struct BucketFollower::Round {
 
 data::v1::Request BucketFollower::BeginRound(bool has_lease) {
   leased_scope_.reset();
+  awaits_since_.reset();
   prefixes_.BeginRound();
   is_large_ |= prefixes_.size() > 1;
   small_prefix_ = is_large_ ? std::nullopt : std::optional(prefixes_.Scope());
@@ -40,9 +45,26 @@ data::v1::Request BucketFollower::BeginRound(bool has_lease) {
   if (position_.series() != 0 && prefixes_.size() > 0 && !prefixes_.has_page_reads() &&
       HasFeature(router_.map().cluster_version(), feature::kLeasedChanges))
     leased_scope_ = prefixes_.Scope();
+  if (leased_scope_.has_value() && router_.Now() < busy_until_) {
+    awaits_since_ = router_.Now();
+    lease_query_.reset();
+    data::v1::Request request = ChangesOf(*leased_scope_);
+    request.set_awaits_change(true);
+    return request;
+  }
   return lease_query_.emplace(leased_scope_.has_value()
                                   ? ChangesOf(*leased_scope_)
                                   : ProbeOf(PrefixQuery(bucket_, kLeasedPrefix)));
+}
+
+bool BucketFollower::EndRound(bool has_changes) {
+  const Duration now = router_.Now();
+  if (has_changes && std::exchange(last_change_, now) > now - kBusyPeriod) {
+    busy_until_ = now + kBusyPeriod;
+  } else if (!has_changes && awaits_since_.has_value() && now - *awaits_since_ < kHeldMin) {
+    busy_until_ = Duration::min();
+  }
+  return awaits_since_.has_value();
 }
 
 data::v1::Request BucketFollower::ChangesOf(const std::string& scope) const {

@@ -12,6 +12,9 @@
 // A single small prefix needs no position. The request for its lease returns all its keys, which
 // saves a round trip. For other prefixes, that request returns the changes.
 //
+// A lease makes the next write wait for its revocation. While its prefixes change often, a follower
+// therefore takes none, and the leader holds each request until the next change.
+//
 // Threads: the connection's executor. One round is under way at a time.
 #ifndef RINGLEADER_CLIENT_KEY_VALUE_BUCKET_FOLLOWER_H_
 #define RINGLEADER_CLIENT_KEY_VALUE_BUCKET_FOLLOWER_H_
@@ -45,6 +48,10 @@ class BucketFollower {
   // the lease of the previous round lasts. The owner ends the round with Commit or Fail.
   void Continue(const data::v1::Response& leased, std::function<bool()> is_unchanged,
                 RoundDone done);
+  // Reports that a prefix has a new listener, which must not wait for a change.
+  void NoteListener() { last_change_ = busy_until_ = Duration::min(); }
+  // Reports the end of a successful round. Returns true if it has awaited a change.
+  bool EndRound(bool has_changes);
   // Returns true if the next round has pages to read, and so must not wait for a write.
   bool has_work() const { return prefixes_.has_page_reads(); }
 
@@ -65,6 +72,10 @@ class BucketFollower {
   std::optional<std::string> leased_scope_;  // whose changes this round's lease reads
   std::optional<data::v1::Request> lease_query_;
   data::v1::ChangePosition position_;  // of the staged changes; empty if unknown
+  // These are times of the router.
+  Duration last_change_ = Duration::min();
+  Duration busy_until_ = Duration::min();
+  std::optional<Duration> awaits_since_;  // of a round that awaits a change
 };
 
 }  // namespace ringleader::key_value

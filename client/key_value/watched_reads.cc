@@ -209,7 +209,9 @@ WatchedReads::WatchedReads(client::RequestSender& router, Network& network, Exec
 void WatchedReads::Follow(const std::string& key, uint64_t id, Receiver receiver) {
   if (const size_t length = BucketKeyLength(key); length > 0) {
     const std::string bucket = key.substr(0, length);
-    TargetOf(bucket)->bucket->prefixes().Add(key.substr(length), id, std::move(receiver));
+    BucketFollower& follower = *TargetOf(bucket)->bucket;
+    follower.prefixes().Add(key.substr(length), id, std::move(receiver));
+    follower.NoteListener();
     return Add(bucket, 0, [](const absl::StatusOr<WatchedResult>&) { return true; });
   }
   Add(key, id,
@@ -444,6 +446,11 @@ absl::StatusOr<WatchedResult> WatchedReads::EndRound(Target& target,
   target.read_time = router_.Now() - target.read_began;
   const WatchedPrefixes::Committed committed = target.bucket->prefixes().Commit();
   target.has_changed = committed.has_changes || target.leased.has_value();
+  // A read that the leader has held says nothing about its load.
+  if (target.bucket->EndRound(committed.has_changes)) {
+    target.read_time = Duration(0);
+    target.has_changed = true;
+  }
   if (target.latest == nullptr) target.latest = std::make_shared<const Snapshot>();
   return WatchedResult{target.latest, committed.valid_for};
 }

@@ -81,6 +81,17 @@ class CostsTest(unittest.IsolatedAsyncioTestCase):
         await bucket.put("7/key", "v")
         self.assertEqual(await watches[7].next(WAIT_S), ({"7/key": b"v"}, {"7/key"}))
 
+    async def test_the_writes_of_a_busy_prefix_revoke_no_lease(self):
+        bucket, revoked = await self.kv.bucket("busy", ordered=True), []
+        watch, other = bucket.watch_prefix("busy/"), bucket.watch_prefix("other/")
+        await asyncio.gather(watch.next(WAIT_S), other.next(WAIT_S))
+        for number in range(21):
+            before = self.count("cache_invalidations_total")
+            await bucket.put("busy/key", str(number))
+            self.assertEqual(await watch.next(WAIT_S), ({"busy/key": b"%d" % number}, {"busy/key"}))
+            revoked.append(self.count("cache_invalidations_total") - before)
+        self.assertEqual(statistics.median(revoked), 0, revoked)
+
     async def test_growing_prefixes_stay_within_the_memory_and_fail_alone(self):
         small = Gateway(self.cluster, "small", "--memory", "256MiB").start()
         self.addCleanup(self.cluster.kill, "small")

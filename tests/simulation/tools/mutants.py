@@ -45,6 +45,7 @@ MUTANTS = [
     Mutant("watch-joins-torn-pages", "watches: the pages of a prefix are joined across a write", KEY_VALUE),
     Mutant("prefix-misses-deletes", "watches: the changes of a prefix lack its deleted keys", KEY_VALUE),
     Mutant("changes-since-anything", "watches: a node answers with changes that it does not remember", KEY_VALUE),
+    Mutant("held-fill-skips-change", "watches: a request that awaits a change moves past it", KEY_VALUE),
     Mutant("change-misses-nested-prefix", "watches: a change reaches only the shortest of its prefixes", KEY_VALUE),
     Mutant("restart-skips-pages", "watches: a prefix beyond the bucket's first page counts as empty", KEY_VALUE),
     Mutant("watch-trusts-polled-item", "watches: a new version of an item without a lease is not read", KEY_VALUE),
