@@ -15,8 +15,11 @@ std::string DeliveryAlarm(const PeerState& peer, const v1::Table& table, Duratio
   if (peer.IsStalled(now, limit)) {
     if (peer.link != nullptr)
       return "writes are not delivered; `ringctl replica list` shows the error";
-    return table.updating() ? "nothing is sent until every partition has the table's last change"
-                            : "nothing is sent until all regions of the table know each other";
+    if (table.updating())
+      return "nothing is sent until every partition has the table's last change";
+    return ReplicationOf(table).is_repairing()
+               ? "nothing is sent until the repair has received the items of all other regions"
+               : "nothing is sent until all regions of the table know each other";
   }
   const bool is_behind = peer.link != nullptr && !peer.link->position().is_scanning() &&
                          peer.link->Report(now).lag_ms() > jobs::MillisOf(10 * limit);

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
 #include "common/probes/mutants.h"
+#include "jobs/regions/backdated.h"
 #include "jobs/regions/history.h"
 #include "jobs/runner/recoveries.h"
 #include "model/item_codec.h"
@@ -15,7 +16,7 @@ namespace {
 
 constexpr Duration kExchangeTimeout = std::chrono::seconds(6);
 // A node's clock may be this far behind its metadata leader's, and date a write too early.
-constexpr int64_t kExpiryMarginMicros = 2'000'000;
+constexpr int64_t kNodeClockMarginMicros = 2'000'000;
 
 int64_t WholeMicros(Duration duration) { return duration / std::chrono::microseconds(1); }
 
@@ -34,6 +35,17 @@ bool IsWorthStoring(v1::ReplicaLink link, const v1::ReplicaLink& stored, int64_t
   if (link.sent_through_us() - stored.sent_through_us() >= step_us) return true;
   link.set_sent_through_us(stored.sent_through_us());
   return link.SerializeAsString() != stored.SerializeAsString();
+}
+
+// A reset without the memory precedes the start of the process, and one with the memory keeps the
+// stored time. A process that has not run long enough to reach that time started with a slow clock.
+int64_t FirstConfirmedMicros(const RegionTerm& term, const v1::Table& table) {
+  const int64_t stored_us = term.LinksOf(table).confirmed_us();
+  const int64_t started_us = term.runtime().started_us();
+  const int64_t uptime_us = WholeMicros(term.runtime().Uptime());
+  const int64_t reached_us = started_us + uptime_us + uptime_us / 100;  // with 1% for drift
+  if (reached_us < stored_us - kNodeClockMarginMicros) return started_us;
+  return std::max(stored_us, started_us);
 }
 
 void LogChange(const v1::Table& table, const v1::ChangeJobs& change) {
@@ -95,6 +107,7 @@ void Replica::Advance(const v1::Table& table, const jobs::ClusterView& view) {
   std::erase_if(reports_, is_gone);
   for (const Member& member : PeersOf(replication)) {
     PeerState& peer = peers_.try_emplace(member.id(), Now()).first->second;
+    if (peer.confirmed_us == 0) peer.confirmed_us = FirstConfirmedMicros(term_, table_);
     if (peer.seen.count() == 0 && own_.seen().contains(member.id()))
       peer.seen = own_.seen().at(member.id());
     if (IsExchangeDue(member, peer)) scope_.Spawn(Exchange(member));
@@ -150,6 +163,15 @@ uint64_t Replica::LostCheckpoint() const {
   return lost;
 }
 
+int64_t Replica::ConfirmedMicros() const {
+  int64_t confirmed_us = viewed_us_;
+  for (const auto& [id, peer] : peers_) {
+    if (HasWrites(FindMember(ReplicationOf(table_), id)))
+      confirmed_us = std::min(confirmed_us, peer.confirmed_us);
+  }
+  return confirmed_us;
+}
+
 std::optional<v1::ChangeJobs> Replica::Plan(const jobs::ClusterView& view) {
   const v1::Replication& replication = ReplicationOf(table_);
   std::set<uint64_t> absent;
@@ -178,9 +200,7 @@ std::optional<v1::ChangeJobs> Replica::Plan(const jobs::ClusterView& view) {
   if (!change.has_value()) return change;
   if (change_error_.empty()) LogChange(table_, *change);
   if (facts.repair != 0 && change->update_table().replication().repair() == facts.repair) {
-    v1::ReplicaLinks links = NextRecord(view);
-    *links.mutable_history() =
-        HistoryAfter(std::max(LostCheckpoint(), own_.history().count()), term_.run());
+    const v1::ReplicaLinks links = RepairRecord(view);
     term_.SetLinks(table_.name(), &links, *change);
   }
   return change;
@@ -240,6 +260,7 @@ async::Task<> Replica::Exchange(Member member) {
   const int64_t answered_us = called_us + WholeMicros(Now() - peer.called_at);
   peer.clock_offset_us = clock_us - std::clamp(clock_us, called_us, answered_us);
   TakeReport(answer->report());
+  if (LostCheckpoint() == 0) peer.confirmed_us = called_us;
 }
 
 // A member that does not know the new one could forget a tombstone that the new one still needs.
@@ -264,8 +285,8 @@ void Replica::Supervise(const Member& member, PeerState& peer) {
       (peer.link != nullptr && peer.link->definition().peer_revision() != region->revision))
     peer.link = nullptr;
   if (!sends || (table_.updating() && peer.link != nullptr)) return;
-  v1::ReplicaLink link =
-      peer.link != nullptr ? peer.link->position() : LinkTo(member.id(), term_.LinksOf(table_));
+  const v1::ReplicaLinks stored = term_.LinksOf(table_);
+  v1::ReplicaLink link = peer.link != nullptr ? peer.link->position() : LinkTo(member.id(), stored);
   const auto report = reports_.find(member.id());
   const uint64_t incarnation =
       report == reports_.end() ? link.incarnation() : report->second.incarnation();
@@ -279,7 +300,12 @@ void Replica::Supervise(const Member& member, PeerState& peer) {
   const bool is_new = link.incarnation() == 0 && member.state() == Member::STATE_JOINING;
   if (incarnation == 0 || (is_new && !IsKnownToAll(member))) return;
   if (table_.updating() && link.shards().empty()) return;
+  if (link.incarnation() == 0 && replication.is_repairing() && stored.has_backdated() &&
+      !MayStartRepairScan(own_, reports_, stored.backdated(), member.id())) {
+    return;
+  }
   v1::SenderDefinition definition;
+  if (!IsEmpty(stored.backdated())) *definition.mutable_backdated() = stored.backdated();
   *definition.mutable_table() = own_.table();
   definition.mutable_table()->set_schema_version(table_.updating() ? 0 : table_.schema_version());
   *definition.mutable_peer() = region->peer;
@@ -298,6 +324,28 @@ v1::ReplicaLinks Replica::NextRecord(const jobs::ClusterView& view) const {
     (*links.mutable_epochs())[partition.id()] = partition.epoch();
   *links.mutable_history() = own_.history();
   for (const auto& [id, peer] : peers_) (*links.mutable_seen())[id] = peer.seen;
+  links.set_confirmed_us(ConfirmedMicros());
+  const v1::Replication& replication = ReplicationOf(table_);
+  const v1::ReplicaLinks stored = term_.LinksOf(table_);
+  if (stored.has_backdated() && replication.is_repairing()) {
+    ExtendSpan(reports_, *links.mutable_backdated() = stored.backdated());
+  } else if (stored.backdated().through_us() > replication.complete_through_us()) {
+    *links.mutable_backdated() = stored.backdated();
+  }
+  return links;
+}
+
+v1::ReplicaLinks Replica::RepairRecord(const jobs::ClusterView& view) const {
+  v1::ReplicaLinks links = NextRecord(view);
+  *links.mutable_history() =
+      HistoryAfter(std::max(LostCheckpoint(), own_.history().count()), term_.run());
+  // Every new write is stamped above the complete time, however far behind the clock is.
+  int64_t after_us = std::max(links.confirmed_us() - kNodeClockMarginMicros,
+                              ReplicationOf(table_).complete_through_us());
+  // The backdated writes of an earlier reset may not have been delivered yet.
+  if (!IsEmpty(links.backdated())) after_us = std::min(after_us, links.backdated().after_us());
+  links.mutable_backdated()->set_after_us(after_us);
+  ExtendSpan(reports_, *links.mutable_backdated());
   return links;
 }
 
@@ -309,7 +357,7 @@ std::optional<v1::ReplicaLinks> Replica::Checkpoint(const jobs::ClusterView& vie
   }
   const v1::ReplicaLinks stored = term_.LinksOf(table_);
   v1::ReplicaLinks links = NextRecord(view);
-  bool has_changed = false;
+  bool has_changed = links.backdated().through_us() != stored.backdated().through_us();
   for (const v1::Partition& partition : view.partitions) {
     const auto known = stored.epochs().find(partition.id());
     has_changed |= known == stored.epochs().end() || known->second != partition.epoch();
@@ -342,7 +390,7 @@ int64_t Replica::ExpiryLimitMicros() const {
         report->second.table().schema().expiry_attribute() != table_.schema().expiry_attribute()) {
       return 0;
     }
-    limit_us = std::min(limit_us, report->second.clock_us() - kExpiryMarginMicros);
+    limit_us = std::min(limit_us, report->second.clock_us() - kNodeClockMarginMicros);
   }
   return limit_us;
 }

@@ -7,6 +7,7 @@
 #include "common/env/random.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "jobs/regions/backdated.h"
 #include "jobs/regions/settings.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
 
@@ -217,6 +218,10 @@ v1::MemberReport ReportOf(const v1::Table& table, uint64_t formation,
     report.set_sent_through_us(
         std::min(report.sent_through_us(), is_whole ? link->sent_through_us() : 0));
   }
+  // Backdated writes are sent with a later time, so a complete time within their span would drop
+  // tombstones that a late copy of them still needs.
+  if (!IsEmpty(links.backdated()) && report.sent_through_us() <= links.backdated().through_us())
+    report.clear_sent_through_us();
   return report;
 }
 

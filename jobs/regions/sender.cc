@@ -10,6 +10,7 @@
 #include "common/base/logging.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "jobs/regions/backdated.h"
 #include "jobs/regions/replicated_writes.h"
 #include "model/item_codec.h"
 
@@ -57,6 +58,7 @@ Sender::Sender(const jobs::WorkContext& context, const RegionLimits& limits, Pee
       table_(definition.table()),
       peer_{definition.peer(), definition.peer_revision()},
       is_part_(definition.is_part()),
+      backdated_(definition.backdated()),
       link_(std::move(link)),
       synced_at_(Now()),
       advanced_at_(synced_at_),
@@ -288,6 +290,8 @@ async::Task<absl::Status> Sender::SendNext(Batch& batch) {
     bytes += batch.records[end].size();
     request.add_records(batch.records[end++]);
   } while (end < batch.records.size() && bytes + batch.records[end].size() <= call_bytes_);
+  for (std::string& record : *request.mutable_records())
+    Redate(backdated_, request.from_region(), record);
   const Duration began = Now();
   const Duration timeout =
       kWriteCallTimeout +

@@ -69,6 +69,7 @@ class Sender : public jobs::Work {
   const v1::Table table_;
   const StoredPeer peer_;
   const bool is_part_;
+  const v1::BackdatedSpan backdated_;
   v1::ReplicaLink link_;
   std::map<uint64_t, Mark> marks_;              // by shard
   std::map<uint64_t, Duration> watched_since_;  // by shard

@@ -39,6 +39,9 @@ class Runtime {
   client::RequestSender& router();
   Random& random() { return random_; }
   Duration Now() const;
+  // Returns the time of day at which the process started, as its clock showed it then.
+  int64_t started_us() const { return started_us_; }
+  Duration Uptime() const { return HolderElapsed(started_, clock_.Now()); }
   // Returns a number that rises for as long as the process runs.
   uint64_t NextNumber() { return ++last_number_; }
   // The first use starts the watcher, so a coordinator without such work watches no map.
@@ -68,6 +71,8 @@ class Runtime {
  private:
   Threads& threads_;
   Clock& clock_;
+  const Instant started_ = clock_.Now();
+  const int64_t started_us_ = clock_.WallMicros();
   Random random_;
   const std::unique_ptr<Executor> executor_;
   async::Loop loop_;

@@ -167,11 +167,13 @@ class BadDayTest(unittest.TestCase):
 
     def test_a_region_that_was_reset_to_a_snapshot_is_repaired(self) -> None:
         east, west = self.east, self.west
+        west.put("orders", "last")
         self.copy_disks(west.cluster.directory, self.folder)
         west.put("orders", "lost-own")
         east.put("orders", "lost-other")
-        east.dynamodb.delete_item(TableName="orders", Key={"id": {"S": "old"}})
-        # Writes of a much later time let the regions drop the tombstone of that item.
+        for region, key in ((east, "old"), (west, "last")):
+            region.dynamodb.delete_item(TableName="orders", Key={"id": {"S": key}})
+        # Writes of a much later time let the regions drop the tombstones of those items.
         await_equal("orders", east, west)
         self.set_east_clocks("+7h")
         self.set_west_clocks("+7h")
@@ -185,12 +187,19 @@ class BadDayTest(unittest.TestCase):
         # gRPC repeats no failed connection while libfaketime's clock is ahead of the kernel's.
         self.set_west_clocks("+0")
         self.copy_disks(self.folder, west.cluster.directory)
-        self.set_west_clocks("+7h")
-        await_clock_ahead(west, 7 * 3600)
-        west.cluster.ringctl("cluster", "confirm-move")
+        # West dates these puts hours before east's complete time. Its clock steps before it notices the reset.
         west.put("orders", "after")
+        self.set_west_clocks("+1h")
+        await_clock_ahead(west, 3600)
+        west.cluster.ringctl("cluster", "confirm-move")
+        west.put("orders", "confirmed")
+        introduce(east, west)  # East replaces the connections that failed while west was down.
         west.await_repair("orders")
-        self.assertEqual(set(await_equal("orders", east, west)), {"lost-own", "lost-other", "after"})
+        west.put("orders", "repaired")
+        self.assertEqual(set(await_equal("orders", east, west)),
+                         {"lost-own", "lost-other", "after", "confirmed", "repaired"})
+        self.set_west_clocks("+7h")
+        await_true(60, lambda: east.rows("replica", "list")[0]["state"] == "active", east.warnings)
         await_true(60, lambda: not east.warnings() + west.warnings(), east.warnings)
 
     def test_a_peer_without_its_replica_is_shown_and_the_complete_one_cannot_leave(self) -> None:
