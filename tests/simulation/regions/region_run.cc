@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "client/errors.h"
 #include "common/base/status.h"
+#include "tests/simulation/regions/backdated_reset.h"
 #include "tests/simulation/regions/region_workload.h"
 #include "tests/simulation/run/run_draws.h"
 
@@ -122,6 +123,8 @@ class RegionRun {
     workload_.Stop();
     faults_.Stop();
     world_->Await("after healing", [this] { return CheckSettled(); });
+    if (world_->violation().empty() && random_.Chance(0.5))
+      CheckBackdatedReset(*world_, workload_.members(), AnyMember(), random_);
     if (workload_.acknowledged() < kRegionWritesMin)
       world_->Violation("too few writes were served");
     RunResult result =

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/status.h"
 #include "coordinator/control/job_port.h"
+#include "jobs/regions/replica_plan.h"
 #include "jobs/runner/record_keys.h"
 #include "tests/simulation/cluster/cluster_pressure.h"
 #include "tests/simulation/run/run_draws.h"
@@ -18,6 +20,12 @@ namespace meta = coordinator::v1;
 constexpr Duration kRegionsSettleWithin = std::chrono::seconds(120);
 
 HostId GuestHost(size_t site, HostId coordinator) { return 600 + 10 * site + coordinator; }
+
+void ProposeAt(ClusterMachine& machine, const meta::ChangeJobs& change) {
+  coordinator::Coordinator& leader = *machine.coordinator;
+  coordinator::NewJobPort(leader.control(), leader.cluster_service().director(), *machine.clock)
+      ->Change(coordinator::CurrentFence(leader.store()), change, [](const auto&) {});
+}
 
 // A host has one endpoint in a network, but a replaced connection lives until its calls end.
 class SharedEndpoint : public Network {
@@ -149,8 +157,7 @@ void RegionWorld::DropHistory(size_t site, bool forgets_peers) {
   const HostId host = cluster.MetadataLeader();
   if (host == 0) return;
   ClusterMachine& machine = cluster.machine(host);
-  coordinator::Coordinator& leader = *machine.coordinator;
-  const auto& records = leader.store().metadata().jobs().records();
+  const auto& records = machine.coordinator->store().metadata().jobs().records();
   const auto links = records.find(absl::StrCat(jobs::kLinksKeyPrefix, kGlobalTable));
   meta::ReplicaLinks earlier;
   if (links == records.end() || !earlier.ParseFromString(links->second.value())) return;
@@ -158,12 +165,24 @@ void RegionWorld::DropHistory(size_t site, bool forgets_peers) {
   if (forgets_peers) earlier.clear_seen();
   meta::ChangeJobs change;
   jobs::AddRecord(links->first, links->second.revision(), earlier.SerializeAsString(), change);
-  coordinator::NewJobPort(leader.control(), leader.cluster_service().director(), *machine.clock)
-      ->Change(coordinator::CurrentFence(leader.store()), change, [](const auto&) {});
+  ProposeAt(machine, change);
   simulation_.RunFor(std::chrono::milliseconds(200));
   if (!machine.up()) return;
   cluster.Kill(host);
   cluster.Start(host);
+}
+
+void RegionWorld::RaiseCompleteTime(size_t site, int64_t through_us) {
+  ClusterWorld& cluster = *sites_[site].world;
+  Await("raising the complete time", [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const meta::Table table, Describe(site));
+    meta::Replication replication = regions::ReplicationOf(table);
+    if (replication.complete_through_us() >= through_us) return absl::OkStatus();
+    replication.set_complete_through_us(through_us);
+    if (const HostId host = cluster.MetadataLeader(); host != 0)
+      ProposeAt(cluster.machine(host), regions::ReplicationChange(table, std::move(replication)));
+    return absl::UnavailableError("it is not recorded");
+  });
 }
 
 void RegionWorld::SetCut(size_t from, size_t to, bool is_cut) {

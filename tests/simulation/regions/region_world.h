@@ -39,6 +39,8 @@ class RegionWorld {
   // Drops the replica's checkpoints, as a reset to a snapshot does, and restarts the metadata
   // leader. The snapshot may also precede the first checkpoints of its peers. Waits.
   void DropHistory(size_t site, bool forgets_peers);
+  // Raises the complete time of the replica, as the reports of its peers can. Waits.
+  void RaiseCompleteTime(size_t site, int64_t through_us);
   // Cuts or mends the calls of one region to another.
   void SetCut(size_t from, size_t to, bool is_cut);
 
