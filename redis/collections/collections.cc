@@ -215,8 +215,10 @@ void Hash::FindExpiryBounds() {
 }
 
 std::vector<absl::string_view> Set::Members() const {
+  const Tree::Entries entries = trees_[0].Range(all());
   std::vector<absl::string_view> members;
-  for (const Entry* const entry : trees_[0].Range(all())) members.push_back(FieldOf(*entry).first);
+  members.reserve(entries.size());
+  for (const Entry* const entry : entries) members.push_back(FieldOf(*entry).first);
   if (!is_small()) return members;
   std::sort(members.begin(), members.end(), [](absl::string_view a, absl::string_view b) {
     return a.size() != b.size() ? a.size() < b.size() : a < b;
@@ -269,9 +271,10 @@ size_t SortedSet::RankAbove(double score) const {
 SortedSet::Entry SortedSet::At(size_t rank) const { return RankedEntryOf(trees_[1].At(rank)); }
 
 SortedSet::Entries SortedSet::Range(Span span) const {
+  const Tree::Entries ranked = trees_[1].Range(span);
   Entries entries;
-  for (const redis::Entry* const entry : trees_[1].Range(span))
-    entries.push_back(RankedEntryOf(*entry));
+  entries.reserve(ranked.size());
+  for (const redis::Entry* const entry : ranked) entries.push_back(RankedEntryOf(*entry));
   return entries;
 }
 

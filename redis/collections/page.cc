@@ -22,6 +22,16 @@ void EncodePage(const Page& page, std::string& bytes) {
   }
 }
 
+std::string EncodePageWithStamp(const Page& page, uint64_t stamp) {
+  std::string bytes;
+  EncodePage(page, bytes);
+  std::string stamped;
+  stamped.reserve(bytes.size());
+  PutFixed64(stamp, stamped);
+  stamped.append(bytes, sizeof(stamp));
+  return stamped;
+}
+
 std::optional<Page> DecodePage(Decoder& decoder) {
   Page page;
   page.stamp = decoder.Fixed64();

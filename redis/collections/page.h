@@ -65,6 +65,8 @@ struct Page {
 
 // Requires that no child is changed.
 void EncodePage(const Page& page, std::string& bytes);
+// Returns the encoding that the page has with another stamp.
+std::string EncodePageWithStamp(const Page& page, uint64_t stamp);
 // Returns nothing if the bytes are malformed.
 std::optional<Page> DecodePage(Decoder& decoder);
 

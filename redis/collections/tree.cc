@@ -22,8 +22,16 @@ auto IteratorAt(std::vector<Element>& elements, size_t at) {
 template <typename Element>
 void MoveTail(std::vector<Element>& from, size_t at, std::vector<Element>& to) {
   at = std::min(at, from.size());
+  to.reserve(to.size() + from.size() - at);
   std::move(IteratorAt(from, at), from.end(), std::back_inserter(to));
   from.resize(at);
+  from.shrink_to_fit();
+}
+
+// A leaf grows by a quarter. If it doubled, unused places would take most of a tree's memory.
+void InsertEntry(std::vector<Entry>& entries, size_t at, Entry entry) {
+  if (entries.size() == entries.capacity()) entries.reserve(entries.size() * 5 / 4 + 4);
+  entries.insert(IteratorAt(entries, at), std::move(entry));
 }
 
 void Recount(Child& child) {
@@ -68,11 +76,13 @@ Page SealPage(const Page& page, Random& random, PageChanges& changes) {
   Page sealed = page;
   for (Child& child : sealed.children) {
     if (child.changed == nullptr) continue;
-    auto below = std::make_shared<Page>(SealPage(*child.changed, random, changes));
-    child.stamp = below->stamp = random.Next();
+    const PagePtr changed = std::exchange(child.changed, nullptr);
+    const bool is_leaf = changed->height == 0;  // which needs no copy
+    const Page below = is_leaf ? Page() : SealPage(*changed, random, changes);
+    child.stamp = random.Next();
     if (child.id == 0) child.id = random.Next() | 1;
-    child.changed = nullptr;
-    changes.written.emplace_back(child.id, std::move(below));
+    changes.written.emplace_back(child.id,
+                                 EncodePageWithStamp(is_leaf ? *changed : below, child.stamp));
   }
   // The order of a small hash is not stored, so a cached page must not have it either.
   for (Entry& entry : sealed.entries) entry.order = 0;
@@ -260,7 +270,7 @@ bool Tree::Put(Entry entry) {
       leaf.bytes -= entries[at].bytes();
       entries[at].value = std::move(entry.value);
     } else {
-      entries.insert(IteratorAt(entries, at), std::move(entry));
+      InsertEntry(entries, at, std::move(entry));
       ++leaf.count;
     }
   });
@@ -271,7 +281,7 @@ void Tree::InsertAt(size_t rank, Entry entry) {
   Change({.rank = rank}, [&entry](Child& leaf, size_t at) {
     leaf.bytes += entry.bytes();
     ++leaf.count;
-    leaf.changed->entries.insert(IteratorAt(leaf.changed->entries, at), std::move(entry));
+    InsertEntry(leaf.changed->entries, at, std::move(entry));
   });
 }
 

@@ -34,7 +34,7 @@ struct Span {
 
 // What a commit writes besides the roots.
 struct PageChanges {
-  std::vector<std::pair<uint64_t, PagePtr>> written;  // by id
+  std::vector<std::pair<uint64_t, std::string>> written;  // encoded, by id
   std::vector<uint64_t> dropped;
 };
 

@@ -183,9 +183,9 @@ std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
     // A hash that has lost its last expiry also loses its second tree.
     if (tree.size() > 0 || !std::holds_alternative<Hash>(value.data)) EncodePage(root, data);
   }
-  for (const auto& [id, page] : changes.written) {
+  for (auto& [id, encoded] : changes.written) {
     Record& record = records.emplace_back(PageRecord({space, id}));
-    EncodePage(*page, record.data);
+    record.data = std::move(encoded);
     if (record.data.size() > kValueBytesMax) return std::nullopt;
     record.holds_page = true;
   }

@@ -33,7 +33,10 @@ class StoredTree {
     PageChanges changes;
     root_ = tree.Seal(random_, changes);
     for (const uint64_t id : changes.dropped) ASSERT_EQ(pages.erase(id), 1);
-    for (const auto& [id, page] : changes.written) pages[id] = page;
+    for (const auto& [id, encoded] : changes.written) {
+      Decoder decoder(encoded);
+      pages[id] = std::make_shared<Page>(DecodePage(decoder).value());
+    }
     touched += changes.written.size();
   }
 
