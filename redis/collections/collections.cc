@@ -11,6 +11,9 @@ namespace {
 constexpr size_t kNameHashBytes = 4;
 constexpr size_t kScoreBytes = 8;
 constexpr uint64_t kSignBit = uint64_t{1} << 63;
+// The memory that listing takes for each element: a pointer, a view or a copy, and a short reply.
+constexpr size_t kListedMemberBytes = 32;
+constexpr size_t kListedPairBytes = 56;
 
 std::string PrefixedKey(uint64_t prefix, size_t prefix_bytes, absl::string_view name) {
   std::string key;
@@ -107,7 +110,7 @@ ScannedFields Dictionary::Scan(uint64_t cursor, size_t count) const {
 }
 
 std::vector<Field> Hash::Fields() const {
-  Tree::Entries entries = trees_[0].Range(all());
+  Tree::Entries entries = trees_[0].Range(all(), kListedPairBytes);
   if (is_small()) {
     std::stable_sort(entries.begin(), entries.end(),
                      [](const Entry* a, const Entry* b) { return a->order < b->order; });
@@ -215,7 +218,7 @@ void Hash::FindExpiryBounds() {
 }
 
 std::vector<absl::string_view> Set::Members() const {
-  const Tree::Entries entries = trees_[0].Range(all());
+  const Tree::Entries entries = trees_[0].Range(all(), kListedMemberBytes);
   std::vector<absl::string_view> members;
   members.reserve(entries.size());
   for (const Entry* const entry : entries) members.push_back(FieldOf(*entry).first);
@@ -254,6 +257,7 @@ void SortedSet::EraseRange(Span span) {
     return trees_[1].EraseRange(span);
   }
   SortedSet kept;
+  kept.trees_ = {trees_[0].CopyOf({}), trees_[1].CopyOf({})};  // they keep the source
   for (const Span part : {Span{0, span.begin}, Span{span.end, size()}}) {
     for (const auto& [score, member] : Range(part)) kept.Put(member, score);
   }
@@ -271,7 +275,7 @@ size_t SortedSet::RankAbove(double score) const {
 SortedSet::Entry SortedSet::At(size_t rank) const { return RankedEntryOf(trees_[1].At(rank)); }
 
 SortedSet::Entries SortedSet::Range(Span span) const {
-  const Tree::Entries ranked = trees_[1].Range(span);
+  const Tree::Entries ranked = trees_[1].Range(span, kListedPairBytes);
   Entries entries;
   entries.reserve(ranked.size());
   for (const redis::Entry* const entry : ranked) entries.push_back(RankedEntryOf(*entry));

@@ -38,14 +38,38 @@ void PageCache::Keep(uint64_t stamp, Encoded encoded) {
 const Page* PageSource::Find(const PageKey& key, const Wanted& wanted) {
   if (const auto found = pages_.find(wanted.stamp); found != pages_.end())
     return found->second.get();
+  if (is_full_) return nullptr;
   PagePtr page =
       cache_ == nullptr || pages_.size() >= pages_max_ ? nullptr : cache_->Find(wanted.stamp);
   if (page != nullptr) {
     cached_bytes_ += wanted.bytes;
+    entries_ += page->entries.size();
+    Reserve(0);
     return (pages_[wanted.stamp] = std::move(page)).get();
   }
   missing_[key] = wanted;
   return nullptr;
+}
+
+void PageSource::Add(PagePtr page) {
+  if (pages_.try_emplace(page->stamp, page).second) entries_ += page->entries.size();
+}
+
+void PageSource::SetRoom(size_t bytes) {
+  room_bytes_ = bytes;
+  reserved_bytes_ = scratch_bytes_ = 0;
+  is_full_ = false;
+}
+
+bool PageSource::Reserve(size_t bytes) {
+  reserved_bytes_ += bytes;
+  is_full_ |= taken_bytes() > room_bytes_;
+  return !is_full_;
+}
+
+bool PageSource::ReserveScratch(size_t bytes) {
+  scratch_bytes_ = std::max(scratch_bytes_, bytes);
+  return Reserve(0);
 }
 
 }  // namespace ringleader::redis

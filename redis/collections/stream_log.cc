@@ -117,7 +117,10 @@ StreamId StreamLog::IdAt(size_t rank) const { return TrailingId(trees_[kEntries]
 
 std::vector<StreamLog::Record> StreamLog::Range(Span span) const {
   std::vector<Record> records;
-  for (const Entry* const entry : trees_[kEntries].Range(span)) records.push_back(RecordOf(*entry));
+  for (const Entry* const entry : trees_[kEntries].Range(span)) {
+    const size_t words = records.emplace_back(RecordOf(*entry)).words.capacity();
+    if (!trees_[kEntries].Reserve(sizeof(Record) + words * sizeof(absl::string_view))) break;
+  }
   return records;
 }
 

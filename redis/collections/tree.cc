@@ -12,6 +12,8 @@ constexpr size_t kFirstVisitedEntries = 16;
 // The sizes of a tree that may have small leaves.
 constexpr size_t kSmallLeavesFromBytes = 16 * kLeafBytesMax;
 constexpr size_t kSmallLeavesUpToBytes = 2 << 20;
+// An entry of a changed leaf, with its part of the unused places.
+constexpr size_t kOwnedEntryBytes = sizeof(Entry) * 4 / 3;
 
 template <typename Element>
 auto IteratorAt(std::vector<Element>& elements, size_t at) {
@@ -111,6 +113,21 @@ Span SpanWithin(Span span, size_t first, size_t count) {
 Tree::Tree(Page root, const PageSpace& space) : space_(space) {
   root_.changed = std::make_shared<Page>(std::move(root));
   Recount(root_);
+  if (height() == 0) Own(root_.count, root_.bytes);
+}
+
+size_t Tree::MemoryBytes() const {
+  return std::min(owned_bytes_, size() * kOwnedEntryBytes + bytes());
+}
+
+void Tree::Own(size_t entries, size_t bytes) {
+  owned_bytes_ += entries * kOwnedEntryBytes + bytes;
+  Reserve(entries * kOwnedEntryBytes + bytes);
+}
+
+// A tree of one page never stops, because a commit encodes it through Range.
+bool Tree::Reserve(size_t bytes) const {
+  return source_ == nullptr || source_->Reserve(bytes) || height() == 0;
 }
 
 size_t Tree::LeafBytesMax() const {
@@ -142,14 +159,15 @@ size_t Tree::Descend(const Page& page, Position& position) {
 
 const Page* Tree::Read(const Child& child, int height) const {
   if (child.changed != nullptr || child.id == 0 || source_ == nullptr) return child.changed.get();
-  return source_->Find({space_, child.id},
-                       {child.stamp, height == 0 ? child.bytes : kLeafBytesMax});
+  if (height > 0) return source_->Find({space_, child.id}, {child.stamp, kLeafBytesMax});
+  return source_->Find({space_, child.id}, {child.stamp, child.bytes, child.count});
 }
 
-Page* Tree::Edit(Child& child, int height) const {
+Page* Tree::Edit(Child& child, int height) {
   if (child.changed != nullptr && child.changed.use_count() == 1) return child.changed.get();
   const Page* const page = Read(child, height);
   if (page == nullptr && child.id != 0) return nullptr;
+  if (height == 0 && child.changed == nullptr) Own(child.count, child.bytes);
   child.changed = page == nullptr ? std::make_shared<Page>() : std::make_shared<Page>(*page);
   return child.changed.get();
 }
@@ -211,8 +229,11 @@ void Tree::Collect(const Child& child, int level, Span span, Entries& entries) c
   }
 }
 
-Tree::Entries Tree::Range(Span span) const {
+Tree::Entries Tree::Range(Span span, size_t bytes_each) const {
   Entries entries;
+  const size_t count = SpanWithin(span, 0, size()).size();
+  if (height() > 0 && source_ != nullptr && !source_->ReserveScratch(count * bytes_each))
+    return entries;
   Collect(root_, height(), span, entries);
   return entries;
 }
@@ -249,7 +270,11 @@ void Tree::ChangeBelow(Child& child, int level, Position position, LeafChange ch
 }
 
 void Tree::Change(const Position& position, LeafChange change) {
+  if (!Reserve(0)) return;
+  const size_t old_size = size();
+  const size_t old_bytes = bytes();
   ChangeBelow(root_, height(), position, change);
+  if (size() > old_size) Own(1, bytes() - old_bytes);
   if (root_.changed->children.size() <= kChildrenMax &&
       (height() > 0 || root_.bytes <= kLeafBytesMax || root_.count < 2)) {
     return;
@@ -376,6 +401,7 @@ size_t Tree::ChangedBytes() const { return ChangedBytesBelow(root_); }
 
 Tree Tree::CopyOf(Span span) const {
   Tree copy;
+  copy.source_ = source_;
   const Entries entries = Range(span);
   if (lacks_pages()) return copy;
   for (const Entry* const entry : entries) copy.InsertAt(copy.size(), *entry);

@@ -4,7 +4,8 @@
 // Its root is stored in the item of its Redis key, and the other pages are read on demand. If a
 // page is missing, the source notes that, and the operation gives an arbitrary but harmless result.
 // The caller finishes its command, discards the changes and the reply, and runs it again when the
-// pages have arrived. One run thus finds all missing pages of a level.
+// pages have arrived. One run thus finds all missing pages of a level. A tree with several pages
+// behaves in the same way when its source is full.
 //
 // A copy takes constant time. Pointers to entries are valid until the next change.
 // Thread-compatible.
@@ -56,6 +57,10 @@ class Tree {
   size_t bytes() const { return root_.bytes; }
   // Estimates the bytes that the changed pages take in a commit.
   size_t ChangedBytes() const;
+  // Estimates the memory of the root and the changed pages, including their encoding for a commit.
+  size_t MemoryBytes() const;
+  // Counts memory that the caller takes for these entries. Returns false if it has to stop.
+  bool Reserve(size_t bytes) const;
   bool is_one_page() const { return root_.changed == nullptr || root_.changed->height == 0; }
 
   // Returns whether a page of this or another tree of the same source was missing.
@@ -69,7 +74,9 @@ class Tree {
   // Returns the ranks of the keys that begin with `prefix`.
   Span SpanOfPrefix(absl::string_view prefix) const;
   const Entry& At(size_t rank) const;
-  Entries Range(Span span) const;
+  // `bytes_each` is the memory that the caller takes for each entry: by default, for its pointer
+  // and a short reply.
+  Entries Range(Span span, size_t bytes_each = 16) const;
   // Calls `visit` with the entries and their ranks until it returns false. It reads ahead only in
   // proportion to what it has visited. `visit` must not change the tree.
   void Visit(Span span, bool is_reversed,
@@ -82,7 +89,7 @@ class Tree {
   void SetValueAt(size_t rank, std::string value);
   void EraseRange(Span span);
 
-  // Returns a tree with these entries that shares no stored page with this one.
+  // Returns a tree with these entries that shares its source with this one, but no stored page.
   Tree CopyOf(Span span) const;
   // Returns the root as it is stored, and adds the other changes to `changes`.
   Page Seal(Random& random, PageChanges& changes) const;
@@ -98,7 +105,9 @@ class Tree {
   static size_t Descend(const Page& page, Position& position);
   // `height` is that of the child's page. Both return null if it is missing.
   const Page* Read(const Child& child, int height) const;
-  Page* Edit(Child& child, int height) const;
+  Page* Edit(Child& child, int height);
+  // Counts entries that the tree holds itself, and not through its source.
+  void Own(size_t entries, size_t bytes);
   size_t LeafBytesMax() const;
   int height() const { return root_.changed == nullptr ? 0 : root_.changed->height; }
 
@@ -114,6 +123,7 @@ class Tree {
   Child root_;
   PageSpace space_;
   PageSource* source_ = nullptr;
+  size_t owned_bytes_ = 0;  // erasing does not reduce it
   bool prefers_small_leaves_ = false;
   std::vector<uint64_t> dropped_;  // the ids of stored pages that are no longer used
 };

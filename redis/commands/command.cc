@@ -244,6 +244,7 @@ bool RunCommand(const Command& command, Call call) {
     return false;
   }
   if (status.ok() && command.Has(kMayGrow)) keyspace.Charge(BytesOf(call.arguments));
+  keyspace.EndCommand();
   if (!keyspace.changed_keys().empty()) NotifyOfChanges(command.name, call);
   if (status.ok()) return true;
   call.reply.Reset();

@@ -222,7 +222,7 @@ absl::Status SearchPlaces(Call& call) {
   if (search.store_at != 0) {
     if (call[search.store_at].size() > kKeyBytesMax) return SyntaxError();
     RETURN_IF_ERROR(Check(call.guard, Action::kWrite, call.database, &call[search.store_at]));
-    SortedSet result;
+    auto result = call.keyspace.NewCollection<SortedSet>();
     for (const auto& [entry, distance] : found)
       result.Put(entry.second, search.stores_distance ? distance : entry.first);
     return call.StoreAndReply(search.store_at, std::move(result));

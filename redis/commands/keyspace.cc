@@ -25,7 +25,27 @@ void Keyspace::Add(Key key, Slot slot) {
   if (slot.stored_generation != 0) {
     for (Tree& tree : slot.value->trees()) tree.ReadFrom(&pages());
   }
-  slots_.try_emplace(std::move(key), std::move(slot));
+  CountTrees(slots_.try_emplace(std::move(key), std::move(slot)).first->second);
+}
+
+void Keyspace::CountTrees(Slot& slot) {
+  const size_t bytes = slot.value.has_value() ? slot.value->TreeMemoryBytes() : 0;
+  tree_bytes_ += bytes - std::exchange(slot.tree_bytes, bytes);
+}
+
+void Keyspace::LimitMemory(size_t bytes_max) {
+  memory_bytes_max_ = bytes_max;
+  ResetRoom();
+}
+
+void Keyspace::ResetRoom() {
+  if (pages_ != nullptr)
+    pages_->SetRoom(memory_bytes_max_ - std::min(memory_bytes_max_, charged_bytes_ + tree_bytes_));
+}
+
+absl::Status Keyspace::Reserve(size_t bytes) {
+  return pages().Reserve(bytes) ? absl::OkStatus()
+                                : absl::UnavailableError("ERR the command needs more memory");
 }
 
 absl::StatusOr<Value*> Keyspace::Find(const Key& key) {
@@ -132,8 +152,14 @@ uint64_t Keyspace::BeginCommand(bool writes, Random& random) {
   undo_.misses = misses_;
   changed_.clear();
   wait_.reset();
+  ResetRoom();
   if (!std::exchange(is_repeating_, false)) seed_ = random.Next();
   return seed_;
+}
+
+void Keyspace::EndCommand() {
+  for (const auto& [place, saved] : undo_.slots) CountTrees(place->second);
+  ResetRoom();
 }
 
 void Keyspace::UndoCommand() {
@@ -152,7 +178,10 @@ void Keyspace::UndoCommand() {
 }
 
 PageSource& Keyspace::pages() {
-  if (pages_ == nullptr) pages_ = std::make_unique<PageSource>(cache_);
+  if (pages_ == nullptr) {
+    pages_ = std::make_unique<PageSource>(cache_);
+    ResetRoom();
+  }
   return *pages_;
 }
 

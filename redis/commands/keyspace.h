@@ -51,6 +51,7 @@ struct Slot {
   uint64_t stored_generation = 0;  // of the value's pages, as it was read
   uint64_t saved_in = 0;           // the number of the last command that saved the slot
   uint64_t changed_in = 0;         // and of the last that changed it
+  uint64_t tree_bytes = 0;         // the memory of its trees, as the keyspace has counted it
 
   bool wakes_waiters() const {
     return is_changed && (!value.has_value() || !value->trees().empty());
@@ -114,6 +115,8 @@ class Keyspace {
   // Returns the command's random seed, which is the same when it runs again.
   uint64_t BeginCommand(bool writes, Random& random);
   void UndoCommand();
+  // Ends a command that is not undone.
+  void EndCommand();
   // Returns the keys that the current command has changed.
   const std::vector<Slots::iterator>& changed_keys() const { return changed_; }
 
@@ -142,6 +145,26 @@ class Keyspace {
   void Charge(size_t bytes) { charged_bytes_ += bytes; }
   size_t charged_bytes() const { return charged_bytes_; }
   size_t cached_page_bytes() const { return pages_ == nullptr ? 0 : pages_->cached_bytes(); }
+
+  // Estimates the memory of all keys and pages. Short elements take many times their charged bytes.
+  size_t memory_bytes() const {
+    return charged_bytes_ + tree_bytes_ + (pages_ == nullptr ? 0 : pages_->memory_bytes());
+  }
+  // Makes a command that needs more memory end as if it lacked a page. See PageSource.
+  void LimitMemory(size_t bytes_max);
+  bool is_full() const { return pages_ != nullptr && pages_->is_full(); }
+  // Counts memory that the current command is about to take. It must return an error at once.
+  absl::Status Reserve(size_t bytes);
+  // Returns an empty collection whose growth counts as memory of the current command.
+  template <typename Collection>
+  Collection NewCollection() {
+    Collection collection;
+    for (Tree& tree : collection.trees()) tree.ReadFrom(&pages());
+    return collection;
+  }
+  // Must follow a change of the slot's value outside a command.
+  void CountTrees(Slot& slot);
+
   void CountLookup(bool is_hit) { ++(is_hit ? hits_ : misses_); }
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }
@@ -167,6 +190,7 @@ class Keyspace {
   };
 
   void MarkChanged(Slots::iterator slot);
+  void ResetRoom();
   void ExpireFields(Slots::iterator slot);
   void Replace(const Key& key, std::optional<Value> value);
 
@@ -190,6 +214,8 @@ class Keyspace {
   size_t expanded_bytes_max_ = 256 << 20;
   std::vector<Key> missing_;
   size_t charged_bytes_ = 0;
+  size_t tree_bytes_ = 0;  // of all slots
+  size_t memory_bytes_max_ = SIZE_MAX;
   uint64_t hits_ = 0;
   uint64_t misses_ = 0;
 };

@@ -93,7 +93,7 @@ absl::StatusOr<Set> CombineSets(Call& call, SetOperation operation, Span keys) {
     ASSIGN_OR_RETURN(const Set* const set, call.Open<Set>(at));
     if (at == keys.begin || seen.insert(set).second) sets.push_back(set);
   }
-  Set result;
+  auto result = call.keyspace.NewCollection<Set>();
   if (operation == SetOperation::kUnion) {
     for (const Set* const set : sets) {
       for (const absl::string_view member : set->Members()) result.Put(member);

@@ -12,6 +12,8 @@ namespace {
 // Bounds the keys that the patterns of one command name, together with their lengths.
 constexpr size_t kSortLookupsMax = 10'000;
 constexpr size_t kSortPatternBytesMax = 1024;
+// The memory of an element's copy and its row, beyond what Tree::Range counts.
+constexpr size_t kSortedRowBytes = 48;
 
 struct SortOptions {
   bool is_descending = false;
@@ -120,7 +122,7 @@ absl::Status SortRows(Call& call, const SortOptions& options, std::vector<SortRo
 
 absl::Status StoreSorted(Call& call, size_t at, const std::vector<const std::string*>& results) {
   RETURN_IF_ERROR(Check(call.guard, Action::kWrite, call.database, &call[at]));
-  List list;
+  auto list = call.keyspace.NewCollection<List>();
   for (const std::string* const result : results) {
     list.Push(/*is_left=*/false, result == nullptr ? "" : *result);
     if (list.elements().bytes() > kReplyBytesMax)
@@ -133,9 +135,11 @@ template <bool may_store>
 absl::Status Sort(Call& call) {
   ASSIGN_OR_RETURN(SortOptions options, SortOptionsOf(call, may_store));
   ASSIGN_OR_RETURN(const Value* const value, call.Find(1));
+  if (value != nullptr) RETURN_IF_ERROR(call.keyspace.Reserve(value->count() * kSortedRowBytes));
   ASSIGN_OR_RETURN(const std::vector<std::string> elements, SortedElementsOf(value));
   RETURN_IF_ERROR(CheckNoneMissing(call));
   std::vector<SortRow> rows;
+  rows.reserve(elements.size());
   for (const std::string& element : elements) rows.push_back({&element});
   // A set has no order, so Redis sorts it wherever the result could be stored.
   if (!options.sorts && value != nullptr && std::holds_alternative<Set>(value->data) &&

@@ -15,6 +15,9 @@ namespace {
 // Bounds the work of a command that names one large key many times.
 constexpr size_t kOperandMembersMax = 2'000'000;
 constexpr size_t kOperandsBytesMax = 128 << 20;
+// The memory of a member in an operand, and in the map of totals.
+constexpr size_t kOperandMemberBytes = 40;
+constexpr size_t kTotalBytes = 64;
 
 enum class Combination : uint8_t { kUnion, kIntersection, kDifference };
 
@@ -47,11 +50,15 @@ absl::StatusOr<Combining> OperandsOf(Call& call, Combination combination, size_t
     bytes += value->bytes();
     if (bytes > kOperandsBytesMax)
       return Refusal(absl::StrCat("the keys may have at most ", kOperandsBytesMax, " bytes"));
+    RETURN_IF_ERROR(call.keyspace.Reserve(value->count() * kOperandMemberBytes));
     if (const auto* set = std::get_if<Set>(&value->data)) {
-      for (const absl::string_view member : set->Members()) operand.members.emplace_back(member, 1);
+      const std::vector<absl::string_view> listed = set->Members();
+      operand.members.reserve(listed.size());
+      for (const absl::string_view member : listed) operand.members.emplace_back(member, 1);
     } else if (const auto* sorted = std::get_if<SortedSet>(&value->data)) {
-      for (const auto& [score, member] : sorted->Range(sorted->all()))
-        operand.members.emplace_back(member, score);
+      SortedSet::Entries listed = sorted->Range(sorted->all());
+      operand.members.reserve(listed.size());
+      for (auto& [score, member] : listed) operand.members.emplace_back(std::move(member), score);
     } else {
       return WrongType();
     }
@@ -91,7 +98,7 @@ double Aggregate(const std::string& aggregate, double a, double b) {
   return aggregate == "min" ? std::min(a, b) : std::max(a, b);
 }
 
-SortedSet Combine(Combining& combining) {
+absl::StatusOr<SortedSet> Combine(Keyspace& keyspace, Combining& combining) {
   std::vector<Operand>& operands = combining.operands;
   const bool is_difference = combining.combination == Combination::kDifference;
   // Redis adds the scores of the smaller sets first, which decides how sums are rounded.
@@ -108,11 +115,12 @@ SortedSet Combine(Combining& combining) {
         continue;
       }
       auto& [total, count] = totals[member];
+      if (count == 0) RETURN_IF_ERROR(keyspace.Reserve(kTotalBytes));
       const double weighted = ZeroIfNan(score * operand.weight);
       total = count++ == 0 ? weighted : Aggregate(combining.aggregate, total, weighted);
     }
   }
-  SortedSet result;
+  auto result = keyspace.NewCollection<SortedSet>();
   for (const auto& [member, total] : totals) {
     if (combining.combination != Combination::kIntersection || total.second == operands.size())
       result.Put(member, total.first);
@@ -124,7 +132,7 @@ template <Combination combination, bool stores>
 absl::Status ZCombine(Call& call) {
   ASSIGN_OR_RETURN(Combining combining, OperandsOf(call, combination, stores ? 2 : 1));
   RETURN_IF_ERROR(ReadCombiningOptions(call, stores, combining));
-  SortedSet result = Combine(combining);
+  ASSIGN_OR_RETURN(SortedSet result, Combine(call.keyspace, combining));
   if (stores) return call.StoreAndReply(1, std::move(result));
   WriteEntries(result.Range(result.all()), combining.with_scores, call.reply);
   return absl::OkStatus();
@@ -133,8 +141,8 @@ absl::Status ZCombine(Call& call) {
 absl::Status ZInterCard(Call& call) {
   ASSIGN_OR_RETURN(Combining combining, OperandsOf(call, Combination::kIntersection, 1));
   ASSIGN_OR_RETURN(const size_t limit, CardinalityLimitOf(call.arguments, combining.options_at));
-  const size_t count = Combine(combining).size();
-  return call.ReplyCount(limit == 0 ? count : std::min(limit, count));
+  ASSIGN_OR_RETURN(const SortedSet result, Combine(call.keyspace, combining));
+  return call.ReplyCount(limit == 0 ? result.size() : std::min(limit, result.size()));
 }
 
 }  // namespace

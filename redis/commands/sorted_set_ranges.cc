@@ -131,7 +131,7 @@ absl::Status ZRangeStore(Call& call) {
   RangeQuery query{.key_at = 2};
   RETURN_IF_ERROR(ReadRangeOptions(call, /*is_general=*/true, query));
   ASSIGN_OR_RETURN(const SortedSet::Entries entries, EntriesIn(call, query));
-  SortedSet result;
+  auto result = call.keyspace.NewCollection<SortedSet>();
   for (const auto& [score, member] : entries) result.Put(member, score);
   return call.StoreAndReply(1, std::move(result));
 }

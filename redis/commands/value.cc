@@ -100,6 +100,12 @@ size_t Value::bytes() const {
   return sum;
 }
 
+size_t Value::TreeMemoryBytes() const {
+  size_t sum = 0;
+  for (const Tree& tree : trees()) sum += tree.MemoryBytes();
+  return sum;
+}
+
 Value Value::Duplicate() const {
   Value copy = *this;
   if (space().generation == 0) return copy;

@@ -45,6 +45,8 @@ struct Value {
   // Returns the number of a collection's elements, or 1 for a string.
   size_t count() const;
   size_t bytes() const;
+  // Returns the sum of Tree::MemoryBytes.
+  size_t TreeMemoryBytes() const;
   PageSpace space() const { return trees().empty() ? PageSpace() : trees()[0].space(); }
   // Returns a copy that shares no stored page with this value.
   Value Duplicate() const;

@@ -56,7 +56,12 @@ absl::Status Restore(Call& call) {
     return Refusal("invalid expire time in 'restore' command");
   const std::optional<absl::string_view> dump = OpenPayload(call[3]);
   if (!dump.has_value()) return Refusal("DUMP payload version or checksum are wrong");
-  absl::StatusOr<Value> value = DecodeDump(*dump, kRestoredBytesMax);
+  // The decoder counts two thirds of the memory that an element takes in a tree.
+  const size_t free_bytes = call.keyspace.pages().free_bytes();
+  const size_t bytes_max = std::min(kRestoredBytesMax, free_bytes / 3 * 2);
+  absl::StatusOr<Value> value = DecodeDump(*dump, bytes_max);
+  if (absl::IsOutOfRange(value.status()) && bytes_max < kRestoredBytesMax)
+    RETURN_IF_ERROR(call.keyspace.Reserve(free_bytes + 1));
   if (!value.ok())
     return Refusal(absl::StrCat(absl::IsDataLoss(value.status()) ? "Bad data format: " : "",
                                 value.status().message()));

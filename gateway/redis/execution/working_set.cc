@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/process/resources.h"
 #include "gateway/redis/execution/transaction.h"
 #include "gateway/workers/buffer_limits.h"
 #include "redis/commands/messages.h"
@@ -23,6 +24,26 @@ constexpr size_t kPageReadCountMax = 2000;
 // holds more than the first of these.
 size_t OrdinarySetBytesMax() { return gateway::BufferLimit(48 << 20, 12 << 20); }
 size_t WorkingSetBytesMax() { return gateway::BufferLimit(256 << 20, 64 << 20); }
+
+// A command may take this much memory before it asks. A claim for that much fills its share, so
+// only one transaction at a time takes more.
+size_t OrdinaryMemoryBytesMax() { return gateway::BufferLimit(192 << 20, 24 << 20); }
+
+// Returns the gateway's memory without its code, threads and caches.
+size_t TransactionMemoryBytesMax() {
+  constexpr uint64_t kScaledBytesMax = uint64_t{2} << 30;
+  static const uint64_t machine_bytes = std::max(MemoryBudget(0), kScaledBytesMax);
+  const uint64_t scaled = gateway::BufferLimit(kScaledBytesMax, kMemoryBytesMin);
+  return (scaled < kScaledBytesMax ? scaled : machine_bytes) / 8 * 7 - (32 << 20);
+}
+
+absl::Status TooManyBytes(size_t bytes_max, absl::string_view unit) {
+  return absl::OutOfRangeError(
+      absl::StrCat("ERR the transaction or script reads and writes too many bytes: the limit is ",
+                   bytes_max >> 20, " ", unit, "; nothing was changed"));
+}
+
+absl::Status TooMuchMemory() { return TooManyBytes(TransactionMemoryBytesMax(), "MiB of memory"); }
 
 absl::Status TooManyKeys(size_t keys_max) {
   return absl::OutOfRangeError(
@@ -53,7 +74,10 @@ Done AfterRemovingOverdue(Engine& engine, Done done) {
 Key ListingKey(int database) { return {kScriptDatabase, absl::StrCat("listings/", database)}; }
 
 WorkingSet::WorkingSet(Engine& engine, const AttemptOptions& options)
-    : engine_(engine), options_(options), began_(engine.clock.Now()) {
+    : engine_(engine),
+      options_(options),
+      began_(engine.clock.Now()),
+      memory_bytes_max_(OrdinaryMemoryBytesMax()) {
   ResetKeyspace(engine.store.Now().value_or(0));
 }
 
@@ -61,6 +85,7 @@ void WorkingSet::ResetKeyspace(int64_t now_ms) {
   SharedState& shared = engine_.store.shared();
   keyspace_ = Keyspace(now_ms, engine_.store.LatestNow(), &shared.pages);
   keyspace_.events() = shared.events;
+  keyspace_.LimitMemory(memory_bytes_max_);
 }
 
 void WorkingSet::Expect(Key key) {
@@ -160,6 +185,7 @@ void WorkingSet::Fetch(std::vector<Key> keys, bool sets_time, Done done) {
   LoadOptions options = ReserveIfDue(keys);
   options.valueless = &options_.valueless;
   options.may_drop = options_.claim_memory != nullptr && !has_claim_;
+  options.tree_bytes_max = OrdinaryMemoryBytesMax();
   engine_.store.Load(keys, pages, std::move(take), options);
 }
 
@@ -176,6 +202,7 @@ void WorkingSet::Use(const Key& key) {
   Slot slot = read.empty() ? Slot() : std::move(read.mapped());
   if (slot.value.has_value() && IsExpired(slot.value->ends_ms(), keyspace_.now_ms()))
     NotifyOfExpiry(keyspace_, key, slot.value->ends_ms() == slot.value->expires_ms);
+  spare_tree_bytes_ -= slot.value.has_value() ? slot.value->TreeMemoryBytes() : 0;
   keyspace_.Add(key, std::move(slot));
 }
 
@@ -185,7 +212,9 @@ absl::Status WorkingSet::TakeSnapshot(const std::vector<Key>& keys, Store::Snaps
   read_bytes_ += snapshot.bytes;
   for (size_t i = 0; i < keys.size(); ++i) {
     expected_.erase(keys[i]);
-    spare_.emplace(keys[i], std::move(snapshot.slots[i]));
+    const auto [read, is_new] = spare_.emplace(keys[i], std::move(snapshot.slots[i]));
+    if (is_new && read->second.value.has_value())
+      spare_tree_bytes_ += read->second.value->TreeMemoryBytes();
   }
   for (const std::optional<Record>& record : snapshot.records) {
     const PagePtr page = record.has_value() ? PageOfRecord(*record) : nullptr;
@@ -200,6 +229,13 @@ absl::Status WorkingSet::TakeSnapshot(const std::vector<Key>& keys, Store::Snaps
 void WorkingSet::LoadMissing(Done done) {
   std::vector<Key> keys = keyspace_.TakeMissing();
   PageSource::Missing pages = keyspace_.pages().TakeMissing();
+  if (keyspace_.is_full()) {
+    // A command that has also lacked keys or pages may need less once it has them.
+    const bool is_at_limit = memory_bytes_max_ == TransactionMemoryBytesMax();
+    if (is_at_limit && keys.empty() && pages.empty()) return done(TooMuchMemory());
+    const absl::Status claimed = ClaimDecoded(OrdinaryMemoryBytesMax() + 1);
+    if (!claimed.ok()) return done(claimed);
+  }
   if (keys.empty()) return LoadPages(std::move(pages), std::move(done));
   if (keys.front().database == kMessageDatabase && !options_.keeps_registry)
     return LoadRegistry(std::move(keys), std::move(done));
@@ -226,8 +262,12 @@ void WorkingSet::LoadRegistry(std::vector<Key> keys, Done done) {
 void WorkingSet::LoadPages(PageSource::Missing pages, Done done) {
   if (pages.empty()) return done(absl::OkStatus());
   size_t all_bytes = 0;
-  for (const auto& [key, wanted] : pages) all_bytes += wanted.bytes;
-  if (const absl::Status fits = CheckSize(all_bytes); !fits.ok()) return done(fits);
+  size_t entries = 0;
+  for (const auto& [key, wanted] : pages) {
+    all_bytes += wanted.bytes;
+    entries += wanted.entries;
+  }
+  if (const absl::Status fits = CheckSize(all_bytes, entries); !fits.ok()) return done(fits);
   std::vector<Record> records;
   size_t bytes = 0;
   for (const auto& [key, wanted] : pages) {
@@ -313,14 +353,26 @@ bool WorkingSet::ClaimMemory(size_t more_bytes) {
   return has_claim_;
 }
 
-absl::Status WorkingSet::CheckSize(size_t more_bytes) {
+absl::Status WorkingSet::ClaimDecoded(size_t memory_bytes) {
+  if (memory_bytes > TransactionMemoryBytesMax()) return TooMuchMemory();
+  const size_t bytes = memory_bytes / LargeReads::kCopiesOfRunningRead;
+  if (bytes > LargeReads::kSmallBytesMax && options_.claim_memory != nullptr &&
+      !options_.claim_memory(bytes)) {
+    return LacksMemory();
+  }
+  if (memory_bytes > OrdinaryMemoryBytesMax()) {
+    memory_bytes_max_ = TransactionMemoryBytesMax();
+    keyspace_.LimitMemory(memory_bytes_max_);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status WorkingSet::CheckSize(size_t more_bytes, size_t more_entries) {
   if (keyspace_.slots().size() > kWorkingSetKeysMax) return TooManyKeys(kWorkingSetKeysMax);
   const size_t bytes = keyspace_.charged_bytes() + more_bytes;
-  if (bytes > WorkingSetBytesMax()) {
-    return absl::OutOfRangeError(
-        absl::StrCat("ERR the transaction or script reads and writes too many bytes: the limit is ",
-                     WorkingSetBytesMax() >> 20, " MiB; nothing was changed"));
-  }
+  if (bytes > WorkingSetBytesMax()) return TooManyBytes(WorkingSetBytesMax(), "MiB");
+  RETURN_IF_ERROR(ClaimDecoded(keyspace_.memory_bytes() + spare_tree_bytes_ + more_bytes +
+                               more_entries * sizeof(Entry)));
   if (!ClaimMemory(more_bytes)) return LacksMemory();
   if (bytes <= OrdinarySetBytesMax() || large_permit_ != nullptr) return absl::OkStatus();
   std::atomic<bool>& is_taken = engine_.store.shared().has_large_transaction;
@@ -365,6 +417,7 @@ absl::Status WorkingSet::RebuildScattered() {
     if (keyspace_.has_missing()) break;
     keyspace_.Charge(copy.bytes());
     value = std::move(copy);
+    keyspace_.CountTrees(keyspace_.SlotOf(*changed.key));
     bytes_in_place -= changed.bytes;
     if (bytes_in_place <= kChangedInPlaceBytesMax) break;
   }

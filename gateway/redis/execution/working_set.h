@@ -47,7 +47,7 @@ class WorkingSet {
   // Reads those of the keys that the keyspace lacks. May call `done` at once. If `sets_time`, the
   // keyspace is still empty and takes the time of the nodes that serve the read.
   void Load(std::vector<Key> keys, bool sets_time, Done done);
-  // Reads keys and pages that a command has missed. May call `done` at once.
+  // Provides the keys, pages and memory that a command has lacked. May call `done` at once.
   void LoadMissing(Done done);
   // Makes the next read also bring a key that may be needed. It is validated only if it is used.
   void Expect(Key key);
@@ -70,10 +70,11 @@ class WorkingSet {
   void ConfirmListed(std::vector<Key> keys, Done done);
   // Returns false if a watched key has changed. Otherwise the commit will check that none does.
   bool HoldWatches(const Watches& watches);
-  // Returns OUT_OF_RANGE if the keyspace, with `more_bytes`, outgrows what a transaction may hold.
+  // Returns OUT_OF_RANGE if the keyspace, with `more_bytes` in `more_entries` decoded entries,
+  // outgrows what a transaction may hold.
   // Returns RESOURCE_EXHAUSTED if it is large, and so is that of another transaction, or if the
   // memory for its reads is refused.
-  absl::Status CheckSize(size_t more_bytes = 0);
+  absl::Status CheckSize(size_t more_bytes = 0, size_t more_entries = 0);
   // Applies the changes and sends the messages, if any, unless a key that was read has changed. May
   // call `done` at once.
   void Commit(Done done, flow::Callers callers = {});
@@ -92,6 +93,8 @@ class WorkingSet {
   absl::Status TakeSnapshot(const std::vector<Key>& keys, Store::Snapshot snapshot);
   // Returns false if the memory for `more_bytes` beyond those that were read is refused.
   bool ClaimMemory(size_t more_bytes);
+  // Claims this much memory in all. Above an ordinary size, commands may then take the maximum.
+  absl::Status ClaimDecoded(size_t memory_bytes);
   void Use(const Key& key);
   void LoadRegistry(std::vector<Key> keys, Done done);
   void LoadPages(PageSource::Missing pages, Done done);
@@ -111,7 +114,9 @@ class WorkingSet {
   std::set<PageKey> earlier_pages_;
   std::set<PageKey> needed_pages_;
   size_t needed_bytes_ = 0;
-  size_t read_bytes_ = 0;  // from the nodes
+  size_t read_bytes_ = 0;        // from the nodes
+  size_t memory_bytes_max_;      // of the keyspace, until it claims more
+  size_t spare_tree_bytes_ = 0;  // the memory of the collections in `spare_`
   int loads_ = 0;
   size_t read_keys_max_ = SIZE_MAX;  // in one request
   size_t expected_keys_max_ = 2000;  // in one request

@@ -5,9 +5,6 @@
 namespace ringleader::redis {
 namespace {
 
-// A running read is held several times: as the nodes sent it, decoded, and in its growing reply.
-constexpr uint64_t kCopiesOfRunningRead = 5;
-
 bool IsHeavy(uint64_t bytes) { return bytes > flow::ByteBudget::kLightClientBytesMax; }
 
 }  // namespace

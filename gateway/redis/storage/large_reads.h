@@ -30,6 +30,8 @@ class LargeReads {
  public:
   // Reads and replies up to this size need no claim.
   static constexpr uint64_t kSmallBytesMax = 128 << 10;
+  // A running read is held several times: as the nodes sent it, decoded, and in its growing reply.
+  static constexpr uint64_t kCopiesOfRunningRead = 5;
 
   // Claim is the memory of one running read or of one reply. It is empty at first.
   class Claim {

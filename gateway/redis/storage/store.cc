@@ -245,12 +245,15 @@ void Store::Load(const std::vector<Key>& keys, const std::vector<Record>& record
     SetPriority(options.reserves, get);
     if (options.reserves.has_value()) get.set_reserving(data::v1::RESERVING_TAKE);
   }
-  Answered take = [this, keys, homes, is_valueless,
+  Answered take = [this, keys, homes, is_valueless, tree_bytes_max = options.tree_bytes_max,
                    done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
     if (!response.ok()) return done(response.status());
     Snapshot snapshot{.now_ms = answered_ms_};
     CHECK(std::cmp_equal(response->results_size(), keys.size() + homes.size()));
+    size_t tree_bytes = 0;
     for (const Response& result : response->results()) {
+      if (tree_bytes > tree_bytes_max && snapshot.slots.size() < keys.size())
+        return done(absl::OutOfRangeError("ERR the values take too much memory for one read"));
       snapshot.bytes += result.item().size();
       if (snapshot.slots.size() == keys.size()) {
         const absl::StatusOr<model::Item> item = model::DecodeItem(result.item());
@@ -264,6 +267,7 @@ void Store::Load(const std::vector<Key>& keys, const std::vector<Record>& record
       const Key& key = keys[snapshot.slots.size()];
       absl::StatusOr<Slot> slot = SlotOf(key, result, is_valueless(key));
       if (!slot.ok()) return done(slot.status());
+      if (slot->value.has_value()) tree_bytes += slot->value->TreeMemoryBytes();
       slot->version = Version{result.item_version(), result.read_index()};
       snapshot.slots.push_back(*std::move(slot));
     }

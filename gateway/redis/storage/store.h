@@ -50,6 +50,8 @@ struct LoadOptions {
   // A read's size is unknown until it is answered. With this option, a large response is dropped
   // while this thread is behind with other large ones, and the read fails with LacksMemory.
   bool may_drop = false;
+  // A read of several keys fails with OUT_OF_RANGE if their decoded collections take more memory.
+  size_t tree_bytes_max = SIZE_MAX;
 };
 struct CommitOptions {
   std::optional<Priority> priority = {};
