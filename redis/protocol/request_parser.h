@@ -39,6 +39,8 @@ class RequestParser {
   void set_delete_bytes_max(size_t bytes) { delete_bytes_max_ = bytes; }
   // Returns the memory held by the incomplete request.
   size_t buffered_bytes() const { return line_.size() + request_bytes_; }
+  // Returns the bytes that the current argument has announced, and that the parser will keep.
+  size_t awaited_bytes() const { return is_discarding_ ? 0 : bulk_bytes_left_; }
 
  private:
   absl::Status TakeLine(absl::string_view line);

@@ -27,7 +27,6 @@ constexpr Duration kRefusedPauseMax = std::chrono::milliseconds(250);
 // A client may close its sending side and still read a prompt reply.
 constexpr Duration kAbandonedAfter = std::chrono::seconds(1);
 constexpr Duration kTurnMax = std::chrono::milliseconds(5);
-constexpr Duration kStallCheckPeriod = std::chrono::milliseconds(500);
 // No further job runs in a transaction whose replies exceed this.
 constexpr size_t kSharedRepliesBytesMax = 4 << 20;
 constexpr async::Backoff kConflictBackoff(std::chrono::milliseconds(1),
@@ -42,6 +41,14 @@ bool HasCommandWith(const std::vector<JobPtr>& jobs, uint32_t flags) {
     return std::ranges::any_of(
         job->requests, [flags](const Request& request) { return request.command->Has(flags); });
   });
+}
+
+size_t RequestBytesOf(const std::vector<JobPtr>& jobs) {
+  size_t bytes = 0;
+  for (const JobPtr& job : jobs) {
+    for (size_t i = 0; i < job->taken; ++i) bytes += BytesOf(job->requests[i].arguments);
+  }
+  return bytes;
 }
 
 // Returns whether the caller may write the first key that the job names, or all keys.
@@ -156,7 +163,8 @@ void Transaction::EndDryRun(bool has_failed) {
 }
 
 void Transaction::Attempt() {
-  if (!ClaimMemory(jobs_.front()->expected_bytes)) return AwaitMemory();
+  if (!ClaimMemory(std::max(jobs_.front()->expected_bytes, RequestBytesOf(jobs_))))
+    return AwaitMemory();
   if (const auto earlier =
           std::exchange(keys_, std::make_unique<WorkingSet>(engine_, NextOptions())))
     keys_->Follow(*earlier);
@@ -285,22 +293,10 @@ void Transaction::AwaitMemory() {
     claim_.reset();
     return AttemptSoon();
   }
-  CutStalledWhileWaiting();
-  claim_->Await([self = shared_from_this()]() mutable {
-    Executor& executor = self->engine_.executor;
-    executor.Post([self = std::move(self)] {
-      self->engine_.executor.Cancel(self->waiting_timer_);
-      if (self->IsAbandoned(*self->jobs_.front())) return self->Fail(ClientHasLeft());
-      self->began_ = self->engine_.clock.Now();
-      self->RecheckWatches();
-    });
-  });
-}
-
-void Transaction::CutStalledWhileWaiting() {
-  waiting_timer_ = engine_.executor.PostAfter(kStallCheckPeriod, [self = shared_from_this()] {
-    self->engine_.store.shared().large_reads->CutStalled();
-    self->CutStalledWhileWaiting();
+  claim_->Await(engine_.executor, [self = shared_from_this()] {
+    if (self->IsAbandoned(*self->jobs_.front())) return self->Fail(ClientHasLeft());
+    self->began_ = self->engine_.clock.Now();
+    self->RecheckWatches();
   });
 }
 

@@ -51,11 +51,10 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   // Returns the size of the replies up to the current command.
   size_t ReplyBytes() const;
   absl::Status CheckSize();
-  // Returns false if reads or replies of this size have to wait for memory.
+  // Returns false if requests, reads or replies of this size have to wait for memory.
   bool ClaimMemory(size_t bytes);
   // Drops the attempt, and makes the next one with fewer jobs or when the memory is granted.
   void AwaitMemory();
-  void CutStalledWhileWaiting();
   void StartScript(Job& job);
   void Committed();
 
@@ -84,7 +83,6 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   std::optional<Reservation> reservation_;
   std::optional<LargeReads::Claim> claim_;  // outlives the memory of `keys_`
   std::unique_ptr<WorkingSet> keys_;
-  TimerId waiting_timer_ = 0;
   size_t job_ = 0;  // the position of the current command
   size_t command_ = 0;
   int conflicts_ = 0;

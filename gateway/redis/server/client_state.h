@@ -140,6 +140,9 @@ struct ServerCounters {
   std::shared_ptr<ConnectionPacer> pacer;  // null without a listener
   StripedCounter dropped_connections;      // for their number or their memory
   std::atomic<int64_t> held_bytes{0};  // of all connections, as their threads have published them
+  // These two are shared by the RequestTurns of all threads.
+  std::atomic<bool> is_turn_taken{false};
+  std::atomic<int64_t> turn_waiters{0};
 
   std::atomic<uint64_t> name_changes{0};  // rises when a named connection appears or ends
   std::atomic<size_t> tracked_bytes{0};

@@ -25,6 +25,10 @@ constexpr uint64_t kFirstClientIdMax = uint64_t{1} << 52;
 // A connection with CLIENT NO-EVICT is closed for memory only if no other holds this much.
 constexpr size_t kEvictedBytesMin = 64 << 10;
 
+uint64_t AllConnectionsBytesMax() {
+  return gateway::BufferLimit(kAllConnectionsBytesMax, 64 << 20);
+}
+
 std::string AddressText(const std::string& ip, int port) {
   return absl::StrCat(absl::StrContains(ip, ':') ? "[" + ip + "]" : ip, ":", port);
 }
@@ -53,6 +57,8 @@ class Connections::Connection : public std::enable_shared_from_this<Connection> 
   void StartSession();
   void Received(absl::string_view bytes);
   bool IsDrained() const;
+  // Returns false while a large request has to wait for its turn.
+  bool HasTurn(bool is_backed_up);
   void Write();
   // Counts large replies in the budget, which cuts the connection if they stay unread.
   void CountUnread(size_t bytes);
@@ -162,7 +168,8 @@ void Connections::Connection::Advance() {
   // Many clients send a whole pipeline before they read a reply. If the gateway stopped reading
   // from one whose replies have piled up, both would wait forever. The memory limit bounds this.
   const bool is_backed_up = writing_bytes_ + session_->output().size() >= unsent_max;
-  const bool has_room = session_->pending_bytes() < pending_max || (is_backed_up && is_admitted());
+  const bool has_room = HasTurn(is_backed_up) && (session_->pending_bytes() < pending_max ||
+                                                  (is_backed_up && is_admitted()));
   if (!is_reading_ && !has_input_ended_ && !is_over && has_room && !owner_.has_stopped_reading_)
     Read();
   const size_t held = parser_.buffered_bytes() + session_->held_bytes() + writing_bytes_;
@@ -170,6 +177,16 @@ void Connections::Connection::Advance() {
   CountUnread(writing_bytes_ + session_->output().size());
   if (unread_bytes_ != 0) reader_->MakeRoom();
   owner_.EnforceMemoryLimit();
+}
+
+bool Connections::Connection::HasTurn(bool is_backed_up) {
+  return owner_.turns_.MayRead(
+      id_, {.bytes = parser_.buffered_bytes() + session_->pending_bytes() + session_->multi_bytes(),
+            .awaited_bytes = parser_.awaited_bytes(),
+            .running_bytes = session_->running_bytes(),
+            .is_idle = session_->is_idle(),
+            .is_reading = is_reading_,
+            .is_exempt = is_backed_up || session_->is_blocked() || !is_admitted()});
 }
 
 void Connections::Connection::CountUnread(size_t bytes) {
@@ -218,10 +235,21 @@ void Connections::Connection::Close() {
   CountUnread(0);
   owner_.held_bytes_ -= held_bytes_;
   owner_.PublishHeldBytes();
+  owner_.turns_.Remove(id_);
   owner_.connections_.erase(id_);
   --owner_.server_.counters.connections;
   if (const auto& pacer = owner_.server_.counters.pacer) pacer->NoteClosed();
 }
+
+Connections::Connections(Server& server, size_t threads, std::shared_ptr<flow::ByteBudget> budget)
+    : server_(server),
+      threads_(threads),
+      budget_(std::move(budget)),
+      // The copy of the pointer keeps a connection alive while it closes.
+      turns_(
+          server, AllConnectionsBytesMax() / 4,
+          [this](uint64_t id) { std::shared_ptr(connections_.at(id))->Advance(); },
+          [this](uint64_t id) { std::shared_ptr(connections_.at(id))->Evict(); }) {}
 
 void Connections::Add(std::shared_ptr<Stream> stream) {
   if (++server_.counters.connections > server_.connections_max()) {
@@ -285,7 +313,7 @@ void Connections::CloseAll() {
 
 void Connections::EnforceMemoryLimit() {
   PublishHeldBytes();
-  const uint64_t bytes_max = gateway::BufferLimit(kAllConnectionsBytesMax, 64 << 20);
+  const uint64_t bytes_max = AllConnectionsBytesMax();
   while (held_bytes_ > bytes_max / threads_ &&
          std::cmp_greater(server_.counters.held_bytes.load(), bytes_max)) {
     const auto largest = std::max_element(

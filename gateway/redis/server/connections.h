@@ -5,6 +5,7 @@
 //   2. Before a required AUTH, both bounds and that of a request are 16 KiB, and it has 30 seconds.
 //   3. While all connections together hold more than 256 MiB, each thread that has more than
 //      its share of that closes its largest.
+//   4. Above a quarter of that, large requests take turns to arrive (request_turns.h).
 //
 // Threads: the executor of one loop.
 #ifndef RINGLEADER_GATEWAY_REDIS_SERVER_CONNECTIONS_H_
@@ -18,14 +19,14 @@
 #include "common/flow/byte_budget.h"
 #include "gateway/redis/io/event_loop.h"
 #include "gateway/redis/server/client_state.h"
+#include "gateway/redis/server/request_turns.h"
 
 namespace ringleader::redis {
 
 class Connections {
  public:
   // `threads` is the number of threads that serve connections.
-  Connections(Server& server, size_t threads, std::shared_ptr<flow::ByteBudget> budget)
-      : server_(server), threads_(threads), budget_(std::move(budget)) {}
+  Connections(Server& server, size_t threads, std::shared_ptr<flow::ByteBudget> budget);
 
   void Add(std::shared_ptr<Stream> stream);
   // Closes each connection once it has answered its requests. After two seconds, it reads no more.
@@ -48,6 +49,7 @@ class Connections {
   const size_t threads_;
   const std::shared_ptr<flow::ByteBudget> budget_;
   std::map<uint64_t, std::shared_ptr<Connection>> connections_;  // by id
+  RequestTurns turns_;
   flow::ByteBudget::Charge work_{budget_, flow::ByteBudget::Use::kWork};
   size_t unread_bytes_ = 0;  // the part of `held_bytes_` that is not in `work_`
   size_t held_bytes_ = 0;

@@ -66,13 +66,14 @@ class Session : public std::enable_shared_from_this<Session> {
   bool is_dropped() const { return is_dropped_; }
   bool is_admitted() const { return client_.login.is_admitted(); }
   size_t pending_bytes() const { return pending_bytes_; }
+  size_t multi_bytes() const { return multi_.has_value() ? multi_->bytes() : 0; }
+  size_t running_bytes() const { return running_bytes_; }
   size_t held_bytes() const {
     return pending_bytes_ + running_bytes_ + multi_bytes() + watched_bytes_ + output_.size() +
            (subscriptions_ == nullptr ? 0 : subscriptions_->held_bytes());
   }
 
  private:
-  size_t multi_bytes() const { return multi_.has_value() ? multi_->bytes() : 0; }
   // Returns the place for the replies to the current commands, which CLIENT REPLY may have muted.
   std::string& replies() { return is_muted_ ? discarded_ : output_; }
   bool is_tracking() const { return tracked_ != nullptr && tracked_->is_on(); }

@@ -5,6 +5,8 @@
 namespace ringleader::redis {
 namespace {
 
+constexpr Duration kStallCheckPeriod = std::chrono::milliseconds(500);
+
 bool IsHeavy(uint64_t bytes) { return bytes > flow::ByteBudget::kLightClientBytesMax; }
 
 }  // namespace
@@ -27,17 +29,29 @@ bool LargeReads::Claim::TryGrow(uint64_t bytes) {
   return true;
 }
 
-void LargeReads::Claim::Await(Task granted) {
-  // The waiter may end, and destroy this claim, on another thread.
-  const std::shared_ptr<LargeReads> owner = owner_;
+void LargeReads::Claim::CutStalledWhileWaiting(Executor& executor) {
+  waiting_timer_ = executor.PostAfter(kStallCheckPeriod, [this, &executor] {
+    owner_->budget_->CutStalled();
+    CutStalledWhileWaiting(executor);
+  });
+}
+
+void LargeReads::Claim::Await(Executor& executor, Task granted) {
+  CutStalledWhileWaiting(executor);
+  Task post = [this, &executor, then = std::move(granted)]() mutable {
+    executor.Post([this, &executor, last = std::move(then)]() mutable {
+      executor.Cancel(waiting_timer_);
+      std::move(last)();
+    });
+  };
   {
-    MutexLock lock(owner->mutex_);
-    owner->Set(*this, 0, /*is_running=*/false);
-    if (ticket_ == 0) ticket_ = ++owner->tickets_;
-    Share& share = owner->shares_[IsHeavy(unsent_bytes_ + refused_bytes_) ? 1 : 0];
-    share.waiters.emplace(ticket_, Waiter{this, std::move(granted)});
+    MutexLock lock(owner_->mutex_);
+    owner_->Set(*this, 0, /*is_running=*/false);
+    if (ticket_ == 0) ticket_ = ++owner_->tickets_;
+    Share& share = owner_->shares_[IsHeavy(unsent_bytes_ + refused_bytes_) ? 1 : 0];
+    share.waiters.emplace(ticket_, Waiter{this, std::move(post)});
   }
-  owner->GrantWaiting();
+  owner_->GrantWaiting();
 }
 
 void LargeReads::Claim::HoldReply(uint64_t bytes) {

@@ -1,4 +1,5 @@
-// LargeReads admits the reads of large values, and their replies, against the gateway's budget.
+// LargeReads admits the reads of large values, and their replies, against the gateway's budget. A
+// transaction with large requests counts as a read of their size.
 //
 // A read claims its bytes as soon as it knows them, and its reply keeps a claim until the client
 // has taken it. Light and heavy clients, as ByteBudget defines them, each have a quarter of the
@@ -45,9 +46,9 @@ class LargeReads {
 
     // Makes the claim cover a running read of `bytes`. Returns false if the read has to wait.
     [[nodiscard]] bool TryGrow(uint64_t bytes);
-    // Releases the claim, and calls `granted` when it covers the size that was last refused.
-    // `granted` may run at once or on any thread, and must keep the claim alive.
-    void Await(Task granted);
+    // Releases the claim, and posts `granted` to the caller's executor when the claim covers the
+    // size that was last refused. `granted` must keep the claim alive.
+    void Await(Executor& executor, Task granted);
     // Turns the claim into that of a reply, whether it fits or not. The connection counts the reply
     // in the budget.
     void HoldReply(uint64_t bytes);
@@ -56,19 +57,20 @@ class LargeReads {
    private:
     friend class LargeReads;
 
+    void CutStalledWhileWaiting(Executor& executor);
+
     const std::shared_ptr<LargeReads> owner_;
     const uint64_t unsent_bytes_;
     uint64_t refused_bytes_ = 0;
     uint64_t ticket_ = 0;  // a read that waits again keeps its place
     uint64_t bytes_ = 0;
+    TimerId waiting_timer_ = 0;
     bool is_running_ = false;
     bool is_heavy_ = false;
   };
 
   explicit LargeReads(std::shared_ptr<flow::ByteBudget> budget) : budget_(std::move(budget)) {}
 
-  // A read calls this regularly while it waits. The caller must hold no lock.
-  void CutStalled() { budget_->CutStalled(); }
   // Drops the waiting reads. Their threads must have stopped.
   void Close();
 
