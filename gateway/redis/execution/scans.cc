@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -17,6 +18,37 @@ absl::Status AddPageToList(const Store::Page& page, KeyList& list) {
   return absl::OutOfRangeError(absl::StrCat("ERR a reply may have at most ", KeyListBytesMax(),
                                             " bytes of keys; list them with SCAN"));
 }
+
+// KeysRun collects the reply to one KEYS, and claims its memory as it grows.
+class KeysRun : public std::enable_shared_from_this<KeysRun> {
+ public:
+  KeysRun(const Listing& listing, KeyList empty, Callback<std::string> done)
+      : listing_(listing), empty_(std::move(empty)), done_(std::move(done)) {}
+
+  void ReadPage(uint64_t cursor) {
+    listing_.store.Scan(listing_.database, cursor, kScanPageKeys,
+                        [self = shared_from_this()](const absl::StatusOr<Store::Page>& page) {
+                          self->TakePage(page);
+                        });
+  }
+
+ private:
+  void TakePage(const absl::StatusOr<Store::Page>& page) {
+    const absl::Status status = page.ok() ? AddPageToList(*page, list_) : page.status();
+    if (!status.ok()) return done_(status);
+    if (list_.bytes() <= LargeReads::kSmallBytesMax || claim_.TryGrow(list_.bytes()))
+      return page->cursor == 0 ? done_(list_.TakeReply(0)) : ReadPage(page->cursor);
+    // A read that waits may hold nothing, so it frees its list and later begins again.
+    std::ignore = std::exchange(list_, empty_);
+    claim_.Await(listing_.executor, [self = shared_from_this()] { self->ReadPage(0); });
+  }
+
+  const Listing listing_;
+  const KeyList empty_;
+  Callback<std::string> done_;
+  LargeReads::Claim claim_{listing_.store.shared().large_reads, listing_.unsent_bytes};
+  KeyList list_ = empty_;
+};
 
 }  // namespace
 
@@ -73,15 +105,9 @@ void VisitPages(Store& store, int database, uint64_t cursor, PageVisitor visit, 
 void ListKeys(const Listing& listing, Callback<std::string> done) {
   absl::StatusOr<KeyList> parsed = KeyList::Of(listing.arguments, listing.protocol);
   if (!parsed.ok()) return done(parsed.status());
+  if (parsed->is_keys())
+    return std::make_shared<KeysRun>(listing, *std::move(parsed), std::move(done))->ReadPage(0);
   const auto list = std::make_shared<KeyList>(*std::move(parsed));
-  if (list->is_keys()) {
-    return VisitPages(
-        listing.store, listing.database, 0,
-        [list](const Store::Page& page, Done next) { next(AddPageToList(page, *list)); },
-        [list, then = std::move(done)](const absl::Status& status) mutable {
-          status.ok() ? then(list->TakeReply(0)) : then(status);
-        });
-  }
   const ScanOptions& options = list->options();
   const auto count = static_cast<uint32_t>(std::min<int64_t>(options.count, kTransactionKeysMax));
   listing.store.Scan(

@@ -49,11 +49,14 @@ class KeyList {
 // One SCAN or KEYS outside a script. Everything that it refers to outlives it.
 struct Listing {
   Store& store;
+  Executor& executor;
   int database = 0;
   const Arguments& arguments;
   int protocol = 2;
+  size_t unsent_bytes = 0;  // as in LargeReads::Claim
 };
-// Calls `done`, possibly at once, with the reply. INVALID_ARGUMENT: the command is malformed.
+// Calls `done`, possibly at once, with the reply. A large KEYS waits for memory, which stays
+// claimed until `done` returns. INVALID_ARGUMENT: the command is malformed.
 void ListKeys(const Listing& listing, Callback<std::string> done);
 
 }  // namespace ringleader::redis

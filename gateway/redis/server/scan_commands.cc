@@ -86,9 +86,9 @@ void EraseKeys(Store& store, int database, const std::string& prefix, size_t cou
 
 absl::Status RunListKeys(const ServerCallPtr& call) {
   RETURN_IF_ERROR(call->Authorize(Action::kRead));
-  ListKeys(
-      {call->server.engine.store, call->client.database, call->arguments, call->client.protocol},
-      [call](absl::StatusOr<std::string> reply) { call->done(std::move(reply)); });
+  ListKeys({call->server.engine.store, call->server.engine.executor, call->client.database,
+            call->arguments, call->client.protocol, call->unsent_bytes},
+           [call](absl::StatusOr<std::string> reply) { call->done(std::move(reply)); });
   return absl::OkStatus();
 }
 

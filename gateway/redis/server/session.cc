@@ -221,7 +221,9 @@ void Session::StartServerCommand(Request request) {
   const Command& command = *request.command;
   auto done = [self = shared_from_this(), &command](absl::StatusOr<std::string> reply) {
     std::string& replies = self->replies();
+    const size_t bytes = reply.ok() ? reply->size() : 0;
     if (reply.ok()) replies.empty() ? replies = std::move(*reply) : replies += *reply;
+    if (bytes > LargeReads::kSmallBytesMax) self->ClaimReply(bytes, /*is_final=*/true);
     self->server_.engine.executor.Post([self, &command, status = reply.status()] {
       self->tally_.Count(command);
       NoteIfSlow(self->server_, self->client_, {&command, {""}}, self->began_, nullptr);
@@ -229,7 +231,8 @@ void Session::StartServerCommand(Request request) {
     });
   };
   RunServerCommand(
-      command, ServerCallPtr(new ServerCall{server_, client_, std::move(request.arguments), done}));
+      command, ServerCallPtr(new ServerCall{server_, client_, std::move(request.arguments), done,
+                                            claims_.bytes()}));
 }
 
 bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
@@ -286,10 +289,10 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
   return true;
 }
 
-bool Session::ClaimReply(size_t bytes) {
+bool Session::ClaimReply(size_t bytes, bool is_final) {
   auto claim = std::make_shared<LargeReads::Claim>(server_.engine.store.shared().large_reads,
                                                    claims_.bytes());
-  if (!claim->TryGrow(bytes)) {
+  if (!is_final && !claim->TryGrow(bytes)) {
     refused_bytes_ = bytes;
     return false;
   }
@@ -301,11 +304,6 @@ bool Session::ClaimReply(size_t bytes) {
 void Session::KeepClaim(std::shared_ptr<LargeReads::Claim> claim, size_t bytes) {
   if (is_muted_) return std::string().swap(discarded_);
   claims_.Keep(std::move(claim), bytes);
-}
-
-std::string Session::BeginWrite() {
-  claims_.BeginWrite();
-  return std::exchange(output_, {});
 }
 
 void Session::DropReplies() {

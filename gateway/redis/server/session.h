@@ -54,7 +54,10 @@ class Session : public std::enable_shared_from_this<Session> {
   // The replies that the connection has not taken yet.
   std::string& output() { return output_; }
   // Returns the replies for a write. The large ones keep their claims until EndWrite.
-  std::string BeginWrite();
+  std::string BeginWrite() {
+    claims_.BeginWrite();
+    return std::exchange(output_, {});
+  }
   void EndWrite() { claims_.EndWrite(); }
   // Reports that no further reply will be written.
   void DropReplies();
@@ -90,8 +93,9 @@ class Session : public std::enable_shared_from_this<Session> {
   // may have expired or lacks pages, or if the reply has to wait for memory, which needs a
   // transaction.
   bool RunAlone(const Request& request, std::optional<Slot> slot);
-  // Claims the memory of a large reply that RunAlone has written. Returns false if it has to wait.
-  bool ClaimReply(size_t bytes);
+  // Claims the memory of a large reply that has been written. Returns false if it has to wait.
+  // A reply that `is_final` does not wait.
+  bool ClaimReply(size_t bytes, bool is_final = false);
   void KeepClaim(std::shared_ptr<LargeReads::Claim> claim, size_t bytes);
   void ReadOneKey(Request request);
   void SubmitPipeline(Request first);
