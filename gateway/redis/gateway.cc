@@ -64,7 +64,7 @@ struct Gateway::Thread {
 // The work that one loop does for the whole gateway.
 struct Gateway::Tasks : Thread {
   KeyWatcher watcher{engine};
-  MessageHub hub{engine, scheduler, watcher};
+  MessageHub hub{engine, scheduler, watcher, door.calls()->budget()};
   Waiters waiters{engine, watcher};
   ClientDirectory directory{
       engine, *owner.counters_,

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gateway/redis/execution/own_jobs.h"
+#include "gateway/workers/buffer_limits.h"
 #include "redis/commands/messages.h"
 #include "redis/protocol/glob.h"
 
@@ -22,6 +23,11 @@ constexpr size_t kOriginOffset = 16;  // in a record's name, after the time and 
 // One transaction writes at most this much of the registry.
 constexpr size_t kWrittenFieldsMax = 500;
 constexpr size_t kWrittenFieldBytesMax = 1 << 20;
+// The memory of a message beyond its channel and payload.
+constexpr size_t kHeldMessageBytes = 192;
+
+// Even a small gateway has room for the largest backlog of one subscriber.
+size_t HeldMessagesBytesMax() { return gateway::BufferLimit(256 << 20, kReplyBytesMax / 4 * 5); }
 
 }  // namespace
 
@@ -124,6 +130,7 @@ void MessageHub::OrderByCommit(const std::vector<Record>& records) {
 void MessageHub::TakeInbox(std::vector<Record> records) {
   delivered_ = std::move(records);
   if (!delivered_.empty()) pause_ = Duration(0);
+  if (*held_bytes_ > HeldMessagesBytesMax()) DropLargestBacklogs();
   Deliver(delivered_);
   for (Record& record : delivered_) record.data = {};
   EraseDelivered();
@@ -140,7 +147,7 @@ void MessageHub::Deliver(const std::vector<Record>& records) {
     std::optional<std::vector<Publication>> publications = DecodePublications(record.data);
     if (!publications.has_value()) return DropAll();
     for (Publication& each : *publications) {
-      const auto publication = std::make_shared<const Publication>(std::move(each));
+      const auto publication = Hold(std::move(each));
       auto found = subscribers_.find(RegistryField(publication->kind, publication->channel));
       if (found != subscribers_.end()) add(*found, publication);
       if (publication->kind != ChannelKind::kPlain) continue;
@@ -160,6 +167,35 @@ void MessageHub::Deliver(const std::vector<Record>& records) {
     }
   }
   for (auto& [id, batch] : batches) batch.first->deliver(std::move(batch.second));
+}
+
+std::shared_ptr<const Publication> MessageHub::Hold(Publication publication) {
+  const size_t bytes = kHeldMessageBytes + publication.channel.size() + publication.payload.size();
+  *held_bytes_ += bytes;
+  budget_->Add(flow::ByteBudget::Use::kWork, static_cast<int64_t>(bytes));
+  return {new Publication(std::move(publication)),
+          [bytes, held_bytes = held_bytes_, budget = budget_](const Publication* held) {
+            delete held;
+            *held_bytes -= bytes;
+            budget->Add(flow::ByteBudget::Use::kWork, -static_cast<int64_t>(bytes));
+          }};
+}
+
+// Subscribers with similar backlogs may share their messages, so dropping one would free nothing.
+void MessageHub::DropLargestBacklogs() {
+  std::map<uint64_t, std::pair<const Subscriber*, size_t>> backlogs;  // by id
+  size_t largest = 0;
+  for (const auto& [field, subscribers] : subscribers_) {
+    for (const auto& [id, subscriber] : subscribers) {
+      const size_t bytes =
+          subscriber->backlog_bytes == nullptr ? 0 : subscriber->backlog_bytes->load();
+      backlogs[id] = {subscriber.get(), bytes};
+      largest = std::max(largest, bytes);
+    }
+  }
+  for (const auto& [id, backlog] : backlogs) {
+    if (backlog.second > largest / 4 * 3) backlog.first->drop();
+  }
 }
 
 void MessageHub::ApplyChanges() {

@@ -8,6 +8,8 @@
 //      before it asks to end it, and none that was published before it asked to begin it.
 //   2. Publishers ignore a gateway that has not renewed its name for 30 seconds. A hub without a
 //      renewal for 20 seconds therefore drops all subscribers, and starts again under a new name.
+//   3. While the messages that subscribers still refer to take too much memory, each cycle drops
+//      the subscribers with the largest backlogs.
 //
 // Threads: any thread may call the public methods. Everything else, and the functions of
 // subscribers, run on the engine's executor.
@@ -41,13 +43,16 @@ struct Subscriber {
   std::function<void(DeliveryBatch)> deliver;
   std::function<void()> confirm;  // a change is in effect
   std::function<void()> drop;     // it may have missed messages
+  // The bytes of the messages that it keeps for later. It is null if it keeps none.
+  std::shared_ptr<const std::atomic<size_t>> backlog_bytes = {};
 };
 using SubscriberPtr = std::shared_ptr<const Subscriber>;
 
 class MessageHub {
  public:
-  MessageHub(Engine& engine, Scheduler& scheduler, KeyWatcher& watcher)
-      : engine_(engine), scheduler_(scheduler), watcher_(watcher) {
+  MessageHub(Engine& engine, Scheduler& scheduler, KeyWatcher& watcher,
+             std::shared_ptr<flow::ByteBudget> budget)
+      : engine_(engine), scheduler_(scheduler), watcher_(watcher), budget_(std::move(budget)) {
     for (const ChannelKind kind : {ChannelKind::kPlain, ChannelKind::kSharded,
                                    ChannelKind::kPattern, ChannelKind::kRedirect})
       channels_[kind] = 0;
@@ -74,6 +79,9 @@ class MessageHub {
   void OrderByCommit(const std::vector<Record>& records);
   void TakeInbox(std::vector<Record> records);
   void Deliver(const std::vector<Record>& records);
+  // Returns the message, which counts as held until the last reference to it has gone.
+  std::shared_ptr<const Publication> Hold(Publication publication);
+  void DropLargestBacklogs();
   void ApplyChanges();
   void WriteRegistry();
   void RegistryWritten(const Instant& began, bool has_renewed, size_t fields, int64_t has_counted);
@@ -84,6 +92,8 @@ class MessageHub {
   Engine& engine_;
   Scheduler& scheduler_;
   KeyWatcher& watcher_;
+  const std::shared_ptr<flow::ByteBudget> budget_;
+  const std::shared_ptr<std::atomic<size_t>> held_bytes_ = std::make_shared<std::atomic<size_t>>(0);
   std::string name_;  // empty: the gateway is not in the directory
   bool is_registered_ = false;
   Instant renewed_;  // when the last successful renewal began, or else when the name was chosen

@@ -213,9 +213,10 @@ void Connections::Connection::Evict() {
 }
 
 void Connections::Connection::Write() {
-  writing_bytes_ = session_->output().size();
+  std::string bytes = session_->BeginWrite();
+  writing_bytes_ = bytes.size();
   owner_.server_.counters.sent_bytes.Add(writing_bytes_);
-  stream_->Write(session_->BeginWrite(), [self = shared_from_this()](bool is_written) {
+  stream_->Write(std::move(bytes), [self = shared_from_this()](bool is_written) {
     self->writing_bytes_ = 0;
     self->CountUnread(0);
     self->session_->EndWrite();

@@ -53,10 +53,10 @@ class Session : public std::enable_shared_from_this<Session> {
   bool is_spared() const { return client_.is_spared; }
   // The replies that the connection has not taken yet.
   std::string& output() { return output_; }
-  // Returns the replies for a write. The large ones keep their claims until EndWrite.
+  // Returns the next bytes to write. Large replies keep their claims until EndWrite.
   std::string BeginWrite() {
     claims_.BeginWrite();
-    return std::exchange(output_, {});
+    return subscriptions_ == nullptr ? std::exchange(output_, {}) : subscriptions_->TakeOutput();
   }
   void EndWrite() { claims_.EndWrite(); }
   // Reports that no further reply will be written.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "redis/commands/messages.h"
 
 namespace ringleader::redis {
@@ -10,6 +11,17 @@ namespace {
 
 constexpr size_t kSubscriptionBytesMax = 16 << 20;  // of one connection
 constexpr size_t kSubscriptionOverheadBytes = 256;
+// A write takes about this many bytes of messages.
+constexpr size_t kMessageSliceBytes = 16 << 10;
+
+size_t ReferenceBytesOf(const Delivery& delivery) {
+  return sizeof(Delivery) + delivery.field.size();
+}
+
+size_t BacklogBytesOf(const Delivery& delivery) {
+  return ReferenceBytesOf(delivery) + delivery.publication->channel.size() +
+         delivery.publication->payload.size();
+}
 
 ChannelKind KindOfCommand(absl::string_view name) {
   if (name == "subscribe" || name == "unsubscribe") return ChannelKind::kPlain;
@@ -41,7 +53,8 @@ SubscriberPtr Subscriptions::NewSubscriber() {
         post([sent = std::move(batch)](Subscriptions& self) { self.Deliver(MergeBatch(sent)); });
       },
       [post] { post([](Subscriptions& self) { self.Confirm(); }); },
-      [post] { post([](Subscriptions& self) { self.notify_(Event::kDropped); }); }});
+      [post] { post([](Subscriptions& self) { self.notify_(Event::kDropped); }); },
+      backlog_bytes_});
 }
 
 absl::Status Subscriptions::Start(const Request& request) {
@@ -84,6 +97,8 @@ int64_t& Subscriptions::CountOf(char kind) {
 
 void Subscriptions::Confirm() {
   const Command& command = *std::exchange(command_, nullptr);
+  // The messages of a subscription precede the confirmation of its end.
+  while (!AddsSubscriptions(command) && !backlog_.empty()) WriteMessage();
   const auto write = [&](const std::string* field) {
     ReplyWriter reply(output_, client_.protocol);
     reply.Push(3);
@@ -121,7 +136,7 @@ bool Subscriptions::MaySee(const Publication& publication) const {
 void Subscriptions::Deliver(std::vector<Delivery> deliveries) {
   if (!client_.login.Refresh().ok()) return notify_(Event::kDropped);
   for (Delivery& delivery : deliveries) {
-    if (output_.size() + early_bytes_ > kReplyBytesMax) {
+    if (output_.size() + early_bytes_ + *backlog_bytes_ > kReplyBytesMax) {
       server_.counters.dropped_connections.Add();
       return notify_(Event::kDropped);
     }
@@ -137,21 +152,69 @@ void Subscriptions::Deliver(std::vector<Delivery> deliveries) {
       if (client_.login.Allows(Action::kSubscribe, 0, &subscribed)) continue;
       return notify_(Event::kDropped);
     }
-    const auto kind = static_cast<ChannelKind>(delivery.field[0]);
-    ReplyWriter reply(output_, client_.protocol);
-    reply.Push(kind == ChannelKind::kPattern ? 4 : 3);
-    reply.Bulk(kind == ChannelKind::kPlain     ? "message"
-               : kind == ChannelKind::kPattern ? "pmessage"
-                                               : "smessage");
-    if (kind == ChannelKind::kPattern) reply.Bulk(absl::string_view(delivery.field).substr(1));
-    reply.Bulk(publication.channel);
-    reply.Bulk(publication.payload);
+    reference_bytes_ += ReferenceBytesOf(delivery);
+    *backlog_bytes_ += BacklogBytesOf(delivery);
+    backlog_.push_back(std::move(delivery));
+    FillOutput();
   }
   notify_(Event::kDelivered);
 }
 
+void Subscriptions::WriteMessage() {
+  EndPayload();
+  const Delivery delivery = std::move(backlog_.front());
+  backlog_.pop_front();
+  reference_bytes_ -= ReferenceBytesOf(delivery);
+  *backlog_bytes_ -= BacklogBytesOf(delivery);
+  const Publication& publication = *delivery.publication;
+  const auto kind = static_cast<ChannelKind>(delivery.field[0]);
+  ReplyWriter reply(output_, client_.protocol);
+  reply.Push(kind == ChannelKind::kPattern ? 4 : 3);
+  reply.Bulk(kind == ChannelKind::kPlain     ? "message"
+             : kind == ChannelKind::kPattern ? "pmessage"
+                                             : "smessage");
+  if (kind == ChannelKind::kPattern) reply.Bulk(absl::string_view(delivery.field).substr(1));
+  reply.Bulk(publication.channel);
+  if (publication.payload.size() <= kMessageSliceBytes) return reply.Bulk(publication.payload);
+  absl::StrAppend(&output_, "$", publication.payload.size(), "\r\n");
+  payload_owner_ = delivery.publication;
+  payload_ = publication.payload;
+  payload_at_ = output_.size();
+  *backlog_bytes_ += payload_.size();
+  output_ += "\r\n";
+}
+
+void Subscriptions::EndPayload() {
+  if (payload_owner_ == nullptr) return;
+  output_.insert(payload_at_, payload_.data(), payload_.size());
+  *backlog_bytes_ -= std::exchange(payload_owner_, nullptr)->payload.size();
+}
+
+void Subscriptions::FillOutput() {
+  while (!backlog_.empty() && payload_owner_ == nullptr && output_.size() < kMessageSliceBytes)
+    WriteMessage();
+}
+
+std::string Subscriptions::TakeOutput() {
+  std::string bytes;
+  if (payload_owner_ != nullptr && payload_.size() > kMessageSliceBytes) {
+    bytes = absl::StrCat(absl::string_view(output_).substr(0, payload_at_),
+                         payload_.substr(0, kMessageSliceBytes));
+    output_.erase(0, std::exchange(payload_at_, 0));
+    payload_.remove_prefix(kMessageSliceBytes);
+    return bytes;
+  }
+  EndPayload();
+  bytes.swap(output_);
+  FillOutput();
+  return bytes;
+}
+
 void Subscriptions::End() {
   if (subscriber_ == nullptr) return;
+  EndPayload();
+  backlog_.clear();
+  *backlog_bytes_ = reference_bytes_ = 0;
   changed_.insert(changed_.end(), fields_.begin(), fields_.end());
   if (!changed_.empty()) server_.hub.Change(subscriber_, std::move(changed_), /*adds=*/false);
   subscriber_ = nullptr;

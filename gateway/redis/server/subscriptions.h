@@ -1,10 +1,16 @@
 // Subscriptions is the Pub/Sub state of one connection. It executes SUBSCRIBE and its relatives,
 // and writes the messages that the connection may see.
 //
+// All subscribers share one copy of a message. A subscriber keeps a **backlog** of references to
+// them, and copies only as much as its next write takes. The output is never empty while there is a
+// backlog, so the connection goes on writing.
+//
 // Threads: the executor of the connection's loop.
 #ifndef RINGLEADER_GATEWAY_REDIS_SERVER_SUBSCRIPTIONS_H_
 #define RINGLEADER_GATEWAY_REDIS_SERVER_SUBSCRIPTIONS_H_
 
+#include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <set>
@@ -34,13 +40,22 @@ class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
   // Ends all subscriptions. Nothing is written or reported afterwards.
   void End();
 
+  // Removes the next bytes to write from the output, and refills it from the backlog.
+  std::string TakeOutput();
+
   bool is_changing() const { return command_ != nullptr; }
-  size_t held_bytes() const { return field_bytes_ + early_bytes_; }
+  // The hub counts the messages of the backlog.
+  size_t held_bytes() const { return field_bytes_ + early_bytes_ + reference_bytes_; }
 
  private:
   SubscriberPtr NewSubscriber();
   void Confirm();
   void Deliver(std::vector<Delivery> deliveries);
+  // Writes the oldest message of the backlog. A large payload is left out, as `payload_`.
+  void WriteMessage();
+  // Copies the rest of `payload_` to its place in the output.
+  void EndPayload();
+  void FillOutput();
   bool MaySee(const Publication& publication) const;
   int64_t& CountOf(char kind);
 
@@ -56,6 +71,14 @@ class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
   std::vector<std::string> changed_;
   std::vector<Delivery> early_;
   size_t early_bytes_ = 0;
+  std::deque<Delivery> backlog_;
+  size_t reference_bytes_ = 0;  // the memory of `backlog_` itself
+  const std::shared_ptr<std::atomic<size_t>> backlog_bytes_ =
+      std::make_shared<std::atomic<size_t>>(0);
+  // The unwritten part of a large payload, which belongs at `payload_at_` in the output.
+  std::shared_ptr<const Publication> payload_owner_;
+  absl::string_view payload_;
+  size_t payload_at_ = 0;
 };
 
 }  // namespace ringleader::redis
