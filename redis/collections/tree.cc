@@ -12,6 +12,8 @@ constexpr size_t kFirstVisitedEntries = 16;
 // The sizes of a tree that may have small leaves.
 constexpr size_t kSmallLeavesFromBytes = 16 * kLeafBytesMax;
 constexpr size_t kSmallLeavesUpToBytes = 2 << 20;
+// An entry of a changed leaf, with its part of the unused places.
+constexpr size_t kOwnedEntryBytes = sizeof(Entry) * 4 / 3;
 
 template <typename Element>
 auto IteratorAt(std::vector<Element>& elements, size_t at) {
@@ -22,8 +24,16 @@ auto IteratorAt(std::vector<Element>& elements, size_t at) {
 template <typename Element>
 void MoveTail(std::vector<Element>& from, size_t at, std::vector<Element>& to) {
   at = std::min(at, from.size());
+  to.reserve(to.size() + from.size() - at);
   std::move(IteratorAt(from, at), from.end(), std::back_inserter(to));
   from.resize(at);
+  from.shrink_to_fit();
+}
+
+// A leaf grows by a quarter. If it doubled, unused places would take most of a tree's memory.
+void InsertEntry(std::vector<Entry>& entries, size_t at, Entry entry) {
+  if (entries.size() == entries.capacity()) entries.reserve(entries.size() * 5 / 4 + 4);
+  entries.insert(IteratorAt(entries, at), std::move(entry));
 }
 
 void Recount(Child& child) {
@@ -68,11 +78,13 @@ Page SealPage(const Page& page, Random& random, PageChanges& changes) {
   Page sealed = page;
   for (Child& child : sealed.children) {
     if (child.changed == nullptr) continue;
-    auto below = std::make_shared<Page>(SealPage(*child.changed, random, changes));
-    child.stamp = below->stamp = random.Next();
+    const PagePtr changed = std::exchange(child.changed, nullptr);
+    const bool is_leaf = changed->height == 0;  // which needs no copy
+    const Page below = is_leaf ? Page() : SealPage(*changed, random, changes);
+    child.stamp = random.Next();
     if (child.id == 0) child.id = random.Next() | 1;
-    child.changed = nullptr;
-    changes.written.emplace_back(child.id, std::move(below));
+    changes.written.emplace_back(child.id,
+                                 EncodePageWithStamp(is_leaf ? *changed : below, child.stamp));
   }
   // The order of a small hash is not stored, so a cached page must not have it either.
   for (Entry& entry : sealed.entries) entry.order = 0;
@@ -101,6 +113,21 @@ Span SpanWithin(Span span, size_t first, size_t count) {
 Tree::Tree(Page root, const PageSpace& space) : space_(space) {
   root_.changed = std::make_shared<Page>(std::move(root));
   Recount(root_);
+  if (height() == 0) Own(root_.count, root_.bytes);
+}
+
+size_t Tree::MemoryBytes() const {
+  return std::min(owned_bytes_, size() * kOwnedEntryBytes + bytes());
+}
+
+void Tree::Own(size_t entries, size_t bytes) {
+  owned_bytes_ += entries * kOwnedEntryBytes + bytes;
+  Reserve(entries * kOwnedEntryBytes + bytes);
+}
+
+// A tree of one page never stops, because a commit encodes it through Range.
+bool Tree::Reserve(size_t bytes) const {
+  return source_ == nullptr || source_->Reserve(bytes) || height() == 0;
 }
 
 size_t Tree::LeafBytesMax() const {
@@ -132,14 +159,15 @@ size_t Tree::Descend(const Page& page, Position& position) {
 
 const Page* Tree::Read(const Child& child, int height) const {
   if (child.changed != nullptr || child.id == 0 || source_ == nullptr) return child.changed.get();
-  return source_->Find({space_, child.id},
-                       {child.stamp, height == 0 ? child.bytes : kLeafBytesMax});
+  if (height > 0) return source_->Find({space_, child.id}, {child.stamp, kLeafBytesMax});
+  return source_->Find({space_, child.id}, {child.stamp, child.bytes, child.count});
 }
 
-Page* Tree::Edit(Child& child, int height) const {
+Page* Tree::Edit(Child& child, int height) {
   if (child.changed != nullptr && child.changed.use_count() == 1) return child.changed.get();
   const Page* const page = Read(child, height);
   if (page == nullptr && child.id != 0) return nullptr;
+  if (height == 0 && child.changed == nullptr) Own(child.count, child.bytes);
   child.changed = page == nullptr ? std::make_shared<Page>() : std::make_shared<Page>(*page);
   return child.changed.get();
 }
@@ -201,8 +229,11 @@ void Tree::Collect(const Child& child, int level, Span span, Entries& entries) c
   }
 }
 
-Tree::Entries Tree::Range(Span span) const {
+Tree::Entries Tree::Range(Span span, size_t bytes_each) const {
   Entries entries;
+  const size_t count = SpanWithin(span, 0, size()).size();
+  if (height() > 0 && source_ != nullptr && !source_->ReserveScratch(count * bytes_each))
+    return entries;
   Collect(root_, height(), span, entries);
   return entries;
 }
@@ -239,7 +270,11 @@ void Tree::ChangeBelow(Child& child, int level, Position position, LeafChange ch
 }
 
 void Tree::Change(const Position& position, LeafChange change) {
+  if (!Reserve(0)) return;
+  const size_t old_size = size();
+  const size_t old_bytes = bytes();
   ChangeBelow(root_, height(), position, change);
+  if (size() > old_size) Own(1, bytes() - old_bytes);
   if (root_.changed->children.size() <= kChildrenMax &&
       (height() > 0 || root_.bytes <= kLeafBytesMax || root_.count < 2)) {
     return;
@@ -260,7 +295,7 @@ bool Tree::Put(Entry entry) {
       leaf.bytes -= entries[at].bytes();
       entries[at].value = std::move(entry.value);
     } else {
-      entries.insert(IteratorAt(entries, at), std::move(entry));
+      InsertEntry(entries, at, std::move(entry));
       ++leaf.count;
     }
   });
@@ -271,7 +306,7 @@ void Tree::InsertAt(size_t rank, Entry entry) {
   Change({.rank = rank}, [&entry](Child& leaf, size_t at) {
     leaf.bytes += entry.bytes();
     ++leaf.count;
-    leaf.changed->entries.insert(IteratorAt(leaf.changed->entries, at), std::move(entry));
+    InsertEntry(leaf.changed->entries, at, std::move(entry));
   });
 }
 
@@ -366,6 +401,7 @@ size_t Tree::ChangedBytes() const { return ChangedBytesBelow(root_); }
 
 Tree Tree::CopyOf(Span span) const {
   Tree copy;
+  copy.source_ = source_;
   const Entries entries = Range(span);
   if (lacks_pages()) return copy;
   for (const Entry* const entry : entries) copy.InsertAt(copy.size(), *entry);

@@ -53,8 +53,11 @@ class Session : public std::enable_shared_from_this<Session> {
   bool is_spared() const { return client_.is_spared; }
   // The replies that the connection has not taken yet.
   std::string& output() { return output_; }
-  // Returns the replies for a write. The large ones keep their claims until EndWrite.
-  std::string BeginWrite();
+  // Returns the next bytes to write. Large replies keep their claims until EndWrite.
+  std::string BeginWrite() {
+    claims_.BeginWrite();
+    return subscriptions_ == nullptr ? std::exchange(output_, {}) : subscriptions_->TakeOutput();
+  }
   void EndWrite() { claims_.EndWrite(); }
   // Reports that no further reply will be written.
   void DropReplies();
@@ -66,13 +69,14 @@ class Session : public std::enable_shared_from_this<Session> {
   bool is_dropped() const { return is_dropped_; }
   bool is_admitted() const { return client_.login.is_admitted(); }
   size_t pending_bytes() const { return pending_bytes_; }
+  size_t multi_bytes() const { return multi_.has_value() ? multi_->bytes() : 0; }
+  size_t running_bytes() const { return running_bytes_; }
   size_t held_bytes() const {
     return pending_bytes_ + running_bytes_ + multi_bytes() + watched_bytes_ + output_.size() +
            (subscriptions_ == nullptr ? 0 : subscriptions_->held_bytes());
   }
 
  private:
-  size_t multi_bytes() const { return multi_.has_value() ? multi_->bytes() : 0; }
   // Returns the place for the replies to the current commands, which CLIENT REPLY may have muted.
   std::string& replies() { return is_muted_ ? discarded_ : output_; }
   bool is_tracking() const { return tracked_ != nullptr && tracked_->is_on(); }
@@ -89,8 +93,9 @@ class Session : public std::enable_shared_from_this<Session> {
   // may have expired or lacks pages, or if the reply has to wait for memory, which needs a
   // transaction.
   bool RunAlone(const Request& request, std::optional<Slot> slot);
-  // Claims the memory of a large reply that RunAlone has written. Returns false if it has to wait.
-  bool ClaimReply(size_t bytes);
+  // Claims the memory of a large reply that has been written. Returns false if it has to wait.
+  // A reply that `is_final` does not wait.
+  bool ClaimReply(size_t bytes, bool is_final = false);
   void KeepClaim(std::shared_ptr<LargeReads::Claim> claim, size_t bytes);
   void ReadOneKey(Request request);
   void SubmitPipeline(Request first);
