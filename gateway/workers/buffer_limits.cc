@@ -8,10 +8,14 @@ namespace {
 
 constexpr double kFullBuffersMemory = uint64_t{2} << 30;
 std::atomic<double> buffer_share{1};
+std::atomic<uint64_t> buffer_memory{uint64_t{2} << 30};
 
 }  // namespace
 
+uint64_t BufferMemory() { return buffer_memory; }
+
 void SetBufferMemory(uint64_t bytes) {
+  buffer_memory = bytes;
   buffer_share = std::min(1.0, static_cast<double>(bytes) / kFullBuffersMemory);
 }
 

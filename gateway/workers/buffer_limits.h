@@ -8,6 +8,7 @@ namespace ringleader::gateway {
 
 // Sets the memory budget of this process's gateway. Until then the limits have their full size.
 void SetBufferMemory(uint64_t bytes);
+uint64_t BufferMemory();
 
 // Returns `full` with a budget of 2 GiB or more, and otherwise a proportional part of at least
 // `min`. Thread-safe.

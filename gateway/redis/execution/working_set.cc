@@ -29,12 +29,9 @@ size_t WorkingSetBytesMax() { return gateway::BufferLimit(256 << 20, 64 << 20); 
 // only one transaction at a time takes more.
 size_t OrdinaryMemoryBytesMax() { return gateway::BufferLimit(192 << 20, 24 << 20); }
 
-// Returns the gateway's memory without its code, threads and caches.
+// The rest is for the gateway's code, threads and caches, and for the calls of other clients.
 size_t TransactionMemoryBytesMax() {
-  constexpr uint64_t kScaledBytesMax = uint64_t{2} << 30;
-  static const uint64_t machine_bytes = std::max(MemoryBudget(0), kScaledBytesMax);
-  const uint64_t scaled = gateway::BufferLimit(kScaledBytesMax, kMemoryBytesMin);
-  return (scaled < kScaledBytesMax ? scaled : machine_bytes) / 8 * 7 - (32 << 20);
+  return std::max<uint64_t>(gateway::BufferMemory(), kMemoryBytesMin) / 8 * 5 - (32 << 20);
 }
 
 absl::Status TooManyBytes(size_t bytes_max, absl::string_view unit) {
