@@ -81,13 +81,25 @@ class RedisMemoryTest(unittest.TestCase):
 
     @unless_sanitized
     def test_short_elements_are_copied_within_the_memory_or_not_at_all(self):
-        wire, count = self.wire(), 750_000
+        wire, count = self.wire(), 500_000
         self.assertEqual(wire.call("RPUSH", "short", *[b"x"] * count), (":", b"%d" % count))
         self.assertEqual(wire.call("COPY", "short", "fitting"), (":", b"1"))
         self.assert_peak_fits()
         copies = [["COPY", "short", f"excess{number}"] for number in range(3)]
         self.assertRegex(wire.pipeline([["MULTI"], *copies, ["EXEC"]])[-1][1], b"MiB of memory; nothing was changed")
         self.assertEqual(wire.pipeline([["EXISTS", "excess0"], ["LLEN", "fitting"]]), [(":", b"0"), (":", b"%d" % count)])
+
+    @in_depth
+    @unless_sanitized
+    def test_the_largest_reads_leave_room_for_large_writes(self):
+        wire, value = self.wire(), b"w" * (16 * MIB)
+        for _ in range(4):
+            wire.call("RPUSH", "longest", *[b"x"] * 500_000)
+        reads = [["LRANGE", "longest", 0, count] for count in (1_000_000, 1_300_000, 1_600_000, -1)]
+        commands = reads + [["SET", "beside", value]] * 8
+        kinds = self.concurrently(len(commands), lambda number: self.wire().call(*commands[number])[0])
+        self.assertEqual([kinds[0], *kinds[3:]], ["*", "-", *"+" * 8])
+        self.assert_peak_fits()
 
     @unless_sanitized
     def test_large_writes_wait_for_their_turns(self):
