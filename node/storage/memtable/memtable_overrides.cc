@@ -84,14 +84,14 @@ size_t MemoryUsage(Shell* shell) { return shell->replacement->table.memory_bytes
 
 // LevelDB flushes every version of a key, for the sake of snapshots. We take none, and a read that
 // began before the flush keeps the memtable, so only the newest version is written.
-leveldb::Status
-OriginalFlush(const std::string& directory, leveldb::Env* env, const leveldb::Options& options, void* tables, leveldb::Iterator* memtable, void* file) __asm__(
-    "__real__ZN7leveldb10BuildTableERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIc"
-    "EEEPNS_3EnvERKNS_7OptionsEPNS_10TableCacheEPNS_8IteratorEPNS_12FileMetaDataE");
-leveldb::Status
-Flush(const std::string& directory, leveldb::Env* env, const leveldb::Options& options, void* tables, leveldb::Iterator* memtable, void* file) __asm__(
-    "__wrap__ZN7leveldb10BuildTableERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIc"
-    "EEEPNS_3EnvERKNS_7OptionsEPNS_10TableCacheEPNS_8IteratorEPNS_12FileMetaDataE");
+using FlushFunction = leveldb::Status(const std::string&, leveldb::Env*, const leveldb::Options&,
+                                      void*, leveldb::Iterator*, void*);
+FlushFunction OriginalFlush __asm__(
+    "__real__ZN7leveldb10BuildTableERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEEPNS_3Env"
+    "ERKNS_7OptionsEPNS_10TableCacheEPNS_8IteratorEPNS_12FileMetaDataE");
+FlushFunction Flush __asm__(
+    "__wrap__ZN7leveldb10BuildTableERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEEPNS_3Env"
+    "ERKNS_7OptionsEPNS_10TableCacheEPNS_8IteratorEPNS_12FileMetaDataE");
 leveldb::Status Flush(const std::string& directory, leveldb::Env* env,
                       const leveldb::Options& options, void* tables, leveldb::Iterator* memtable,
                       void* file) {

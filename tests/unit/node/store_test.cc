@@ -183,7 +183,7 @@ TEST_F(StoreTest, APointReadNeverBelievesADamagedBlock) {
     const std::string directory = absl::StrCat("/store-", block);
     CHECK_OK(disk_.CreateDirectory(directory));
     auto store = Open(directory);
-    for (Index index = 2; index <= 40; ++index) ASSERT_TRUE(Write(*store, index, 2000).ok());
+    for (Index index = 2; index <= 40; ++index) ASSERT_TRUE(Write(*store, index, 20000).ok());
     ASSERT_TRUE(store->Flush().ok());
     store = nullptr;
     for (const std::string& path : disk_.Files()) {
