@@ -28,11 +28,18 @@ void Exports::Begin() {
   executor_.PostAfter(std::chrono::milliseconds(random_.Between(100, 4000)), [this] {
     current_ = {.table = random_.Chance(0.8) ? Bank::kTable : Ledger::kTable,
                 .asked_us = ledger_.TrueMicros()};
+    renewed_us_ = current_.asked_us;
+    longest_pause_us_ = 0;
     request_.Clear();
     request_.set_table(current_.table);
     request_.set_request_id(random_.Next() | 1);
     Send("BeginSnapshot");
   });
+}
+
+// A call can still succeed while the end of a snapshot whose lease has run out is being committed.
+int64_t Exports::LongestPauseMicros() const {
+  return std::max(longest_pause_us_, ledger_.TrueMicros() - renewed_us_);
 }
 
 void Exports::Send(const std::string& method) {
@@ -43,6 +50,7 @@ void Exports::Send(const std::string& method) {
     const bool is_answered = answer.ok() && response.ParseFromString(*answer);
     const coordinator::v1::Outcome& outcome = response.outcome();
     if (is_answered && outcome.error() == coordinator::v1::ERROR_NONE) {
+      longest_pause_us_ = LongestPauseMicros();
       renewed_us_ = sent_us;
       return Take(method, std::move(response));
     }
@@ -53,7 +61,7 @@ void Exports::Send(const std::string& method) {
     if (!is_final) return Later([this, method] { Send(method); });
     // The clocks drift, so the lease is only about as long as its setting.
     const int64_t lease_us = backup::MicrosOf(world_.options().jobs->snapshot_lease);
-    const bool has_cause = ledger_.TrueMicros() - renewed_us_ >= lease_us / 2 ||
+    const bool has_cause = LongestPauseMicros() >= lease_us / 2 ||
                            absl::StrContains(outcome.message(), "enlarge the disk");
     if (!absl::StrContains(outcome.message(), "has ended") || !has_cause) {
       world_.Violation(absl::StrCat("exports: a fault has ended one: ", outcome.message()));

@@ -35,6 +35,7 @@ class Exports {
  private:
   void Begin();
   // Repeats the call at any coordinator until it is answered.
+  int64_t LongestPauseMicros() const;
   void Send(const std::string& method);
   void Take(const std::string& method, coordinator::v1::BackupResponse response);
   void TakePage(coordinator::v1::SnapshotPage page);
@@ -48,7 +49,8 @@ class Exports {
   coordinator::v1::BackupRequest request_;
   Export current_;
   std::optional<snapshot::PageMerger> merger_;
-  int64_t renewed_us_ = 0;  // when the last call that has succeeded was sent
+  int64_t renewed_us_ = 0;        // when the last call that has succeeded was sent
+  int64_t longest_pause_us_ = 0;  // between the earlier calls of this export
   std::vector<Export> finished_;
 };
 
