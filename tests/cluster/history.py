@@ -13,6 +13,7 @@ Several processes, so that one changes what another, which stands still or is de
         results = shared.stop()          # each one's last line; what all of them saw was checked together
 """
 
+import contextlib
 import json
 import subprocess
 import threading
@@ -40,7 +41,7 @@ class History:
             said.append(self.process.stdout.readline())
         overdue.cancel()
         if said[-1] == "":
-            raise AssertionError(f"{' '.join(self.words)} did not say {line} within {seconds} s, but ended:\n{''.join(said)}")
+            raise AssertionError(f"{' '.join(self.words)} did not say {line} within {seconds} s, but ended with {self.process.wait()}:\n{''.join(said)}")
 
     def kill(self):
         self.process.kill()
@@ -75,8 +76,10 @@ class ShareOfHistory(History):
 
     def halt(self):
         """The load ends, and then what this process changes."""
-        self.process.stdin.write("halt\n")
-        self.process.stdin.flush()
+        # If the process has ended, the wait for its answer reports what it has printed.
+        with contextlib.suppress(BrokenPipeError):
+            self.process.stdin.write("halt\n")
+            self.process.stdin.flush()
 
 
 class SharedHistory:
