@@ -87,7 +87,8 @@ class RedisMemoryTest(unittest.TestCase):
         self.assert_peak_fits()
         copies = [["COPY", "short", f"excess{number}"] for number in range(3)]
         self.assertRegex(wire.pipeline([["MULTI"], *copies, ["EXEC"]])[-1][1], b"MiB of memory; nothing was changed")
-        self.assertEqual(wire.pipeline([["EXISTS", "excess0"], ["LLEN", "fitting"]]), [(":", b"0"), (":", b"%d" % count)])
+        self.assertEqual(wire.call("EXISTS", "excess0"), (":", b"0"))
+        self.assertEqual(wire.call("LLEN", "fitting"), (":", b"%d" % count))
 
     @in_depth
     @unless_sanitized
