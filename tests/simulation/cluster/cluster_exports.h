@@ -34,8 +34,8 @@ class Exports {
 
  private:
   void Begin();
-  // Repeats the call at any coordinator until it is answered.
   int64_t LongestPauseMicros() const;
+  // Repeats the call at any coordinator until it is answered.
   void Send(const std::string& method);
   void Take(const std::string& method, coordinator::v1::BackupResponse response);
   void TakePage(coordinator::v1::SnapshotPage page);
