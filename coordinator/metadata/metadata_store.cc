@@ -30,7 +30,7 @@ bool OpensOrRepairs(const v1::Command& command) {
          command.has_set_node_alive() || command.has_rejoin_coordinator() ||
          command.has_change_roster() || command.has_recover_coordinators() ||
          command.has_restore_metadata() ||
-         (records.size() == 1 && records[0].key() == jobs::kMovedKey);
+         (!records.empty() && records[0].key() == jobs::kMovedKey);
 }
 
 }  // namespace

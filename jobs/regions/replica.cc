@@ -15,8 +15,6 @@ namespace ringleader::regions {
 namespace {
 
 constexpr Duration kExchangeTimeout = std::chrono::seconds(6);
-// A node's clock may be this far behind its metadata leader's, and date a write too early.
-constexpr int64_t kNodeClockMarginMicros = 2'000'000;
 
 int64_t WholeMicros(Duration duration) { return duration / std::chrono::microseconds(1); }
 
@@ -35,17 +33,6 @@ bool IsWorthStoring(v1::ReplicaLink link, const v1::ReplicaLink& stored, int64_t
   if (link.sent_through_us() - stored.sent_through_us() >= step_us) return true;
   link.set_sent_through_us(stored.sent_through_us());
   return link.SerializeAsString() != stored.SerializeAsString();
-}
-
-// A reset without the memory precedes the start of the process, and one with the memory keeps the
-// stored time. A process that has not run long enough to reach that time started with a slow clock.
-int64_t FirstConfirmedMicros(const RegionTerm& term, const v1::Table& table) {
-  const int64_t stored_us = term.LinksOf(table).confirmed_us();
-  const int64_t started_us = term.runtime().started_us();
-  const int64_t uptime_us = WholeMicros(term.runtime().Uptime());
-  const int64_t reached_us = started_us + uptime_us + uptime_us / 100;  // with 1% for drift
-  if (reached_us < stored_us - kNodeClockMarginMicros) return started_us;
-  return std::max(stored_us, started_us);
 }
 
 void LogChange(const v1::Table& table, const v1::ChangeJobs& change) {
@@ -107,7 +94,12 @@ void Replica::Advance(const v1::Table& table, const jobs::ClusterView& view) {
   std::erase_if(reports_, is_gone);
   for (const Member& member : PeersOf(replication)) {
     PeerState& peer = peers_.try_emplace(member.id(), Now()).first->second;
-    if (peer.confirmed_us == 0) peer.confirmed_us = FirstConfirmedMicros(term_, table_);
+    if (peer.confirmed_us == 0) {
+      v1::ReplicaLinks links = term_.LinksOf(table_);
+      NoteStart(term_.runtime().start().wall_us(), term_.runtime().start().Uptime(), links);
+      peer.confirmed_us = links.confirmed_us();
+      peer.is_unconfirmed_start = links.is_unconfirmed_start();
+    }
     if (peer.seen.count() == 0 && own_.seen().contains(member.id()))
       peer.seen = own_.seen().at(member.id());
     if (IsExchangeDue(member, peer)) scope_.Spawn(Exchange(member));
@@ -163,13 +155,13 @@ uint64_t Replica::LostCheckpoint() const {
   return lost;
 }
 
-int64_t Replica::ConfirmedMicros() const {
-  int64_t confirmed_us = viewed_us_;
+void Replica::SetConfirmed(v1::ReplicaLinks& links) const {
+  links.set_confirmed_us(viewed_us_);
   for (const auto& [id, peer] : peers_) {
-    if (HasWrites(FindMember(ReplicationOf(table_), id)))
-      confirmed_us = std::min(confirmed_us, peer.confirmed_us);
+    if (!HasWrites(FindMember(ReplicationOf(table_), id))) continue;
+    links.set_confirmed_us(std::min(links.confirmed_us(), peer.confirmed_us));
+    if (peer.is_unconfirmed_start) links.set_is_unconfirmed_start(true);
   }
-  return confirmed_us;
 }
 
 std::optional<v1::ChangeJobs> Replica::Plan(const jobs::ClusterView& view) {
@@ -260,7 +252,9 @@ async::Task<> Replica::Exchange(Member member) {
   const int64_t answered_us = called_us + WholeMicros(Now() - peer.called_at);
   peer.clock_offset_us = clock_us - std::clamp(clock_us, called_us, answered_us);
   TakeReport(answer->report());
-  if (LostCheckpoint() == 0) peer.confirmed_us = called_us;
+  if (LostCheckpoint() != 0) co_return;
+  peer.confirmed_us = called_us;
+  peer.is_unconfirmed_start = false;
 }
 
 // A member that does not know the new one could forget a tombstone that the new one still needs.
@@ -324,7 +318,7 @@ v1::ReplicaLinks Replica::NextRecord(const jobs::ClusterView& view) const {
     (*links.mutable_epochs())[partition.id()] = partition.epoch();
   *links.mutable_history() = own_.history();
   for (const auto& [id, peer] : peers_) (*links.mutable_seen())[id] = peer.seen;
-  links.set_confirmed_us(ConfirmedMicros());
+  SetConfirmed(links);
   const v1::Replication& replication = ReplicationOf(table_);
   const v1::ReplicaLinks stored = term_.LinksOf(table_);
   if (stored.has_backdated() && replication.is_repairing()) {
@@ -357,7 +351,8 @@ std::optional<v1::ReplicaLinks> Replica::Checkpoint(const jobs::ClusterView& vie
   }
   const v1::ReplicaLinks stored = term_.LinksOf(table_);
   v1::ReplicaLinks links = NextRecord(view);
-  bool has_changed = links.backdated().through_us() != stored.backdated().through_us();
+  bool has_changed = links.backdated().through_us() != stored.backdated().through_us() ||
+                     links.is_unconfirmed_start() != stored.is_unconfirmed_start();
   for (const v1::Partition& partition : view.partitions) {
     const auto known = stored.epochs().find(partition.id());
     has_changed |= known == stored.epochs().end() || known->second != partition.epoch();

@@ -55,8 +55,8 @@ class Replica {
   void TakeReport(v1::MemberReport report);
   // Returns the highest checkpoint that a peer has seen and this replica lacks, or 0.
   uint64_t LostCheckpoint() const;
-  // Returns a time that is earlier than any reset which has not been detected yet.
-  int64_t ConfirmedMicros() const;
+  // Sets a time that is earlier than any reset which has not been detected yet.
+  void SetConfirmed(v1::ReplicaLinks& links) const;
   // Returns the stored record, brought up to date with the view and the reports, without its links.
   v1::ReplicaLinks NextRecord(const jobs::ClusterView& view) const;
   // Returns the record with which a repair begins.

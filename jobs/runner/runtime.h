@@ -14,6 +14,7 @@
 #include "client/routing/map_watcher.h"
 #include "client/routing/request_sender.h"
 #include "common/async/future.h"
+#include "jobs/runner/process_start.h"
 #include "jobs/runner/stream_watcher.h"
 #include "jobs/runner/waits.h"
 
@@ -39,9 +40,7 @@ class Runtime {
   client::RequestSender& router();
   Random& random() { return random_; }
   Duration Now() const;
-  // Returns the time of day at which the process started, as its clock showed it then.
-  int64_t started_us() const { return started_us_; }
-  Duration Uptime() const { return HolderElapsed(started_, clock_.Now()); }
+  const ProcessStart& start() const { return start_; }
   // Returns a number that rises for as long as the process runs.
   uint64_t NextNumber() { return ++last_number_; }
   // The first use starts the watcher, so a coordinator without such work watches no map.
@@ -71,8 +70,7 @@ class Runtime {
  private:
   Threads& threads_;
   Clock& clock_;
-  const Instant started_ = clock_.Now();
-  const int64_t started_us_ = clock_.WallMicros();
+  const ProcessStart start_{clock_};
   Random random_;
   const std::unique_ptr<Executor> executor_;
   async::Loop loop_;

@@ -110,7 +110,11 @@ class BadDayTest(unittest.TestCase):
             cluster.start(name)
         if target != cluster.directory:
             return cluster.await_health(120)
-        # Replication waits, because copied files may be a second cluster.
+        self.await_held_west()
+
+    def await_held_west(self) -> None:
+        """Replication waits, because copied files may be a second cluster."""
+        cluster = self.west.cluster
         await_true(120, lambda: "confirm-move" in cluster.ringctl("health", check=False).stdout, cluster.status)
         await_true(120, lambda: "old" in cluster.ringctl("scan", "orders", check=False).stdout, cluster.status)
         self.west.items("orders")  # The coordinator connects to the node too.
@@ -187,8 +191,13 @@ class BadDayTest(unittest.TestCase):
         # gRPC repeats no failed connection while libfaketime's clock is ahead of the kernel's.
         self.set_west_clocks("+0")
         self.copy_disks(self.folder, west.cluster.directory)
-        # West dates these puts hours before east's complete time. Its clock steps before it notices the reset.
+        # West dates these puts hours before east's complete time. Before it notices the reset, its coordinator
+        # restarts and its clock steps.
         west.put("orders", "after")
+        time.sleep(3)  # A repair also keeps the writes of the last 2 s before a start.
+        west.cluster.kill("coordinator-0")
+        west.cluster.start("coordinator-0")
+        self.await_held_west()
         self.set_west_clocks("+1h")
         await_clock_ahead(west, 3600)
         west.cluster.ringctl("cluster", "confirm-move")

@@ -23,6 +23,7 @@ class BackdatedReset {
 
   void Run(Random& random) {
     const bool has_memory = random.Chance(0.3);
+    Pause();  // The peers confirm the last start.
     SetCut(true);
     // The peers never get this item, which is as if they had deleted it long ago.
     Put("before", has_memory ? std::nullopt : std::optional(false));
@@ -34,6 +35,7 @@ class BackdatedReset {
     Put("contested", std::nullopt);
     const int64_t written_us = NowMicros();
     Pause();
+    if (!has_memory && random.Chance(0.5)) RestartCoordinators();
     Write(peers_.front(), DeleteById(kGlobalTable, "contested"));
     Pause();
     // With two peers, only the first one drops the tombstone of the contested item.
