@@ -47,6 +47,11 @@ let itemsReadMs;
 /** Repeats the last search that has succeeded. @type {() => Promise<void>} */
 let reload = async () => {};
 
+function showChange() {
+  clearCount();
+  return reload();
+}
+
 /** @param {Item} item */
 const showItem = (item) => show("Item in DynamoDB JSON", element("pre", "", ...jsonLines(item)));
 
@@ -66,8 +71,8 @@ function itemTable(items, { described, scores }, empty) {
   const similar = (item) => (described && (scores || vectorIndexesOf(described, item).length > 0)
     ? button("Find similar", () => findSimilar(described, item, showPage)) : "");
   const actions = (/** @type {Item} */ item) => element("span", "", button("View", () => showItem(item)),
-    described ? button("Edit", () => editItem(described, item, reload)) : "",
-    described ? button("Delete", () => deleteItem(described, item, reload)) : "", similar(item));
+    described ? button("Edit", () => editItem(described, item, showChange)) : "",
+    described ? button("Delete", () => deleteItem(described, item, showChange)) : "", similar(item));
   const omitted = `These are ${COLUMNS_MAX} of ${names.length} attributes. View shows all of an item.`;
   return [names.length > COLUMNS_MAX ? note(omitted) : "", table(items, [["", actions], ...columns], empty)];
 }
@@ -117,6 +122,7 @@ async function showPage(search, pages) {
 /** @param {string} Statement */
 function execute(Statement) {
   const isWrite = isWriteStatement(Statement);
+  if (isWrite) clearCount();
   const read = async (/** @type {unknown} */ NextToken) => {
     const page = await dynamodb("ExecuteStatement", { Statement, NextToken, Limit: isWrite ? undefined : PAGE_ITEMS });
     return { items: page.Items ?? [], next: page.NextToken };
@@ -145,7 +151,7 @@ function openSearch(described) {
   find("search-fields", HTMLElement).replaceChildren(...fields.content);
   searchForm.onsubmit = searching(() => showPage(chosenSearch()));
   offerCount(fields.read);
-  find("create-item", HTMLButtonElement).onclick = reporting(() => createItem(described, () => reload()));
+  find("create-item", HTMLButtonElement).onclick = reporting(() => createItem(described, showChange));
   searchForm.hidden = false;
   return chosenSearch();
 }
@@ -170,7 +176,13 @@ keepFresh("items", async () => {
   if (needsItems) await reload();
   if (visit === opened) needsItems = false;
   return REFRESH_MS;
-}, { whenAsked: () => { needsItems ||= itemsReadMs !== undefined; }, requestedMs: () => itemsReadMs });
+}, {
+  whenAsked() {
+    needsItems ||= itemsReadMs !== undefined;
+    clearCount();
+  },
+  requestedMs: () => itemsReadMs,
+});
 
 /**
  * Prepares the page, which reads the first items if it is given a table. A link on any site can choose the names, so

@@ -79,6 +79,20 @@ function expressionsOf(keys, filters) {
   };
 }
 
+/**
+ * A global index treats an attribute that it lacks as missing from every item, so a filter on that would mislead.
+ * @param {Table} described @param {import("./tables.js").Index | undefined} index @param {Comparison[]} filters
+ */
+function checkProjected(described, index, filters) {
+  if (!index?.IndexStatus || index.Projection.ProjectionType === "ALL") return;
+  const projected = [...described.KeySchema, ...index.KeySchema].map((part) => part.AttributeName)
+    .concat(index.Projection.NonKeyAttributes ?? []);
+  const lacking = filters.find(({ name }) => !projected.includes(name) && !projected.includes(name.split(/[.[]/)[0]));
+  if (lacking) {
+    throw new Error(`The index ${index.IndexName} does not project ${lacking.name}. Search the table instead.`);
+  }
+}
+
 /** @param {Table} described @param {string} [indexName] */
 export function searchFields(described, indexName) {
   const indexes = indexesOf(described);
@@ -116,12 +130,14 @@ export function searchFields(described, indexName) {
   };
   function read() {
     const isQuery = operation.value === "Query";
+    const comparisons = Array.from(filters, (filter) => filter());
+    checkProjected(described, index(), comparisons);
     const request = {
       TableName: described.TableName,
       IndexName: index()?.IndexName,
       ConsistentRead: !index()?.IndexStatus, // Only a global index has a status, and it refuses consistent reads.
       ScanIndexForward: isQuery ? order.value === "ascending" : undefined,
-      ...expressionsOf(isQuery ? keys.read() : [], Array.from(filters, (filter) => filter())),
+      ...expressionsOf(isQuery ? keys.read() : [], comparisons),
     };
     return { operation: operation.value, request };
   }

@@ -25,6 +25,7 @@ import { storedNotation, storedText } from "./text.js";
 
 const REFRESH_MS = 1000;
 const REFRESH_MS_PER_SHARD = 20; // Each open shard costs one call.
+const BEHIND_MS = 5000;
 const CHANGES_MAX = 200;
 const VALUE_CHARACTERS_MAX = 200;
 const CHARACTERS_BEFORE_CHANGE = 40;
@@ -74,19 +75,25 @@ async function readShard({ iterators, positions }, ShardId) {
   }
 }
 
-/** @param {View} followed */
+/**
+ * Reads one page of each shard. Returns true if some page ends with an old record, so that more may follow.
+ * @param {View} followed
+ */
 async function readShards(followed) {
   const { StreamArn, iterators, positions, changes } = followed;
+  let isBehind = false;
   for (const [ShardId, iterator] of iterators) {
     if (!iterator) continue;
     const page = await readShard(followed, ShardId);
-    const SequenceNumber = page.Records.at(-1)?.dynamodb.SequenceNumber;
+    const { SequenceNumber, ApproximateCreationDateTime = Infinity } = page.Records.at(-1)?.dynamodb ?? {};
+    isBehind ||= serverTimeMs() - ApproximateCreationDateTime * 1000 > BEHIND_MS;
     const after = { StreamArn, ShardId, ShardIteratorType: "AFTER_SEQUENCE_NUMBER", SequenceNumber };
     if (SequenceNumber) positions.set(ShardId, after);
     iterators.set(ShardId, page.NextShardIterator);
     if (!page.NextShardIterator) followed.needsShards = true;
     changes.set(ShardId, [...page.Records.reverse(), ...changes.get(ShardId) ?? []].slice(0, CHANGES_MAX));
   }
+  return isBehind;
 }
 
 /**
@@ -160,15 +167,17 @@ keepFresh("stream", async () => {
     if (StreamArn && StreamArn !== view?.StreamArn) view = newView(StreamArn, Boolean(view));
   }
   if (!view) throw new Error(`The table ${openedTable} has no stream. Turn it on on the table's page.`);
+  let isBehind;
   try {
     if (view.needsShards) await findShards(view);
-    await readShards(view);
+    isBehind = await readShards(view);
   } catch (error) {
     // The next read starts again from now.
     if (hasType(error, "TrimmedDataAccessException") || hasType(error, "ResourceNotFoundException")) view = undefined;
     throw error;
   }
   fill("change-list", hasEnded(view) ? note("The stream has been turned off. This page waits for the next one.") : "",
+    isBehind ? note("This page is catching up, so newer changes may be missing.") : "",
     table(newestChanges(view), [
       ["Time", (change) => formatTime(change.dynamodb.ApproximateCreationDateTime)],
       ["Change", (change) => change.eventName.toLowerCase()],
@@ -178,7 +187,7 @@ keepFresh("stream", async () => {
       ["", ({ eventID, dynamodb }) =>
         (dynamodb.OldImage || dynamodb.NewImage ? button("View", () => showImages(dynamodb), eventID) : ""), "number"],
     ], "Waiting for changes."));
-  return Math.max(REFRESH_MS, REFRESH_MS_PER_SHARD * openShards(view));
+  return isBehind ? 0 : Math.max(REFRESH_MS, REFRESH_MS_PER_SHARD * openShards(view));
 });
 
 export function openStream(name = "") {

@@ -2,8 +2,9 @@
 
 import { element } from "./dom.js";
 
-/** The characters that have no picture of their own. It leaves out those that scripts and flags need. */
-export const INVISIBLE = /(?![ \t\n\u200c\u200d\u3000\u{e0020}-\u{e007f}])[\p{Cc}\p{Cf}\p{Cs}\p{Z}]/gu;
+/** The characters without a picture of their own. Those that scripts and emoji need count only after a Latin letter. */
+export const INVISIBLE =
+  /(?![ \t\n\u200c\u200d\u3000\u{e0020}-\u{e007f}])[\p{Cc}\p{Cf}\p{Cs}\p{Z}]|(?<=[A-Za-z])\p{DI}/gu;
 const MARKED = new RegExp(`(${INVISIBLE.source}|\\n|\\t| {2,}|^ | $)`, "mu");
 // The group has all but the last byte of a valid character (RFC 3629, section 4).
 const UTF8_OR_BYTE = new RegExp(

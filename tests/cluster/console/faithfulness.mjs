@@ -38,14 +38,15 @@ function testValues() {
   pageTest("faithful: a value keeps its order and its invisible characters", async (page) => {
     await createTable("scripts", "kind");
     const Item = {
-      id: { S: "a\u202eb\u200bc" }, list: { L: [{ S: "first" }, { S: "אחד" }, { N: "1" }, { N: "2" }, { N: "3" }] },
+      id: { S: "a\u202eb\u200bc\u200dd\ufe0f" },
+      list: { L: [{ S: "first" }, { S: "אחד" }, { N: "1" }, { N: "2" }, { N: "3" }] },
     };
     await put("scripts", Item);
     await page.goto(`${OPEN}/console/#items/scripts`);
     const places = await positions(page.locator("#item-list td[data-title=list]"), "fדא123");
     assert.deepEqual(places, places.toSorted((a, b) => a - b));
     await press(page, "View");
-    await shows(page, "dialog pre", '"a\\u202eb\\u200bc"');
+    await shows(page, "dialog pre", '"a\\u202eb\\u200bc\\u200dd\\ufe0f"');
     assert.deepEqual(JSON.parse(await page.textContent("dialog pre")), Item);
     await picture(page, "view");
     await press(page, "Close");
@@ -120,6 +121,41 @@ function testSearches() {
     assert.ok(await page.isHidden("#results"));
   });
 
+  pageTest("faithful: a count outlasts throttling, and needs projected attributes", async (page) => {
+    control("table", "create", "counted", "--key", "id:S", "--global-index", "by_kind,key=kind:S,keys-only");
+    await putAll("counted", ["a", "b", "c"].map((S) => ({ id: { S }, kind: { S: "one" }, colour: { S: "red" } })));
+    await page.goto(`${OPEN}/console/#items/counted`);
+    await shows(page, "#result-count", "3 items");
+    let isThrottled = true;
+    await page.route(`${OPEN}/`, (route) => {
+      const sent = route.request().postDataJSON();
+      if (sent.Select !== "COUNT") return route.continue();
+      return isThrottled && sent.ExclusiveStartKey
+        ? route.fulfill({ status: 400, json: { __type: "ProvisionedThroughputExceededException" } })
+        : route.continue({ postData: JSON.stringify({ ...sent, Limit: 2 }) });
+    });
+    const form = page.locator("#search-form");
+    await press(form, "Count");
+    await shows(page, "#match-count", "Waiting for read capacity: 2 of 2");
+    await page.click("#stop-count");
+    await shows(page, "#match-count", "Stopped before the end: 2 of 2");
+    await press(form, "Count");
+    await shows(page, "#match-count", "Waiting for read capacity");
+    isThrottled = false;
+    await shows(page, "#match-count", /^Counted at .*: 3 of 3/);
+    await page.click("#refresh");
+    assert.equal(await page.textContent("#match-count"), "");
+
+    await enter(form, { Source: "by_kind" });
+    await press(form, "Add a filter");
+    await enter(form, { "Filter attribute": "colour", "Filter value": "red" });
+    await press(form, "Count");
+    await shows(page, "#action-error:visible", "by_kind does not project colour");
+    await enter(form, { "Filter attribute": "kind", "Filter value": "one" });
+    await press(form, "Count");
+    await shows(page, "#match-count", /^Counted at .*: 3 of 3/);
+  });
+
   pageTest("faithful: a lost SELECT has changed nothing, and a retry leaves a statement's result", async (page) => {
     let lost = /Scan|ExecuteStatement/;
     await page.route(`${OPEN}/`, (route) =>
@@ -162,6 +198,19 @@ function testStates() {
     await put(TableName, { id: { S: "again" } });
     await shows(page, "#change-list tr", "again");
     control("table", "delete", TableName);
+  });
+
+  pageTest("faithful: the stream view says when it is behind", async (page) => {
+    control("table", "create", "backlog", "--key", "id:S", "--stream", "keys-only");
+    let isBehind = true;
+    await alter(page, ".GetRecords", (answer) => {
+      const old = { ApproximateCreationDateTime: 1, SequenceNumber: "1", Keys: { id: { S: "old" } } };
+      if (isBehind) answer.Records = [{ eventName: "INSERT", eventID: "1", dynamodb: old }];
+    });
+    await page.goto(`${OPEN}/console/#stream/backlog`);
+    await shows(page, "#change-list", "catching up");
+    isBehind = false;
+    await until(async () => !(await page.textContent("#change-list")).includes("catching up"));
   });
 
   pageTest("faithful: an index has 0 items only if it is empty", async (page) => {

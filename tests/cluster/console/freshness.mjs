@@ -34,7 +34,7 @@ function testAge() {
         return !each;
       }).map((each) => each.textContent));
       assert.deepEqual(colored, [], `${name} shows these as current`);
-      assert.match(await page.textContent("#error"), /This page is old.*does not answer/);
+      await shows(page, "#error", /This page is old.*does not answer/); // A slow read may be named first.
       await page.unrouteAll();
       await Promise.allSettled([...held.values()].map((route) => route.continue()));
       await isFresh(page);
