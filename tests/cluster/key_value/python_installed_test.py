@@ -97,11 +97,10 @@ class InstalledTest(unittest.TestCase):
             printed = self.call(sys.executable, "manual.py", PYTHONPATH=f"{site}:{REQUIREMENTS}", **self.start_server())
             self.assertEqual(printed.splitlines()[-1], f"{self.folder}/{site}/ringleader/__init__.py")
 
-    def test_the_put_and_the_get_of_the_readme_run(self):
-        (program,) = re.findall(r"^```python\n(import ringleader\n.*?)^```", Path(ROOT, "README.md").read_text(),
-                                re.M | re.S)
+    def test_the_program_of_the_readme_runs(self):
+        program = "".join(re.findall(r"^```python\n(.*?)^```", Path(ROOT, "README.md").read_text(), re.M | re.S))
         program = program.replace("127.0.0.1:7000", self.start_server()["RING_COORDINATORS"])
-        self.assertEqual(self.call(sys.executable, "-c", program), "b'dark'\n")
+        self.assertRegex(self.call(sys.executable, "-c", program), r"^b'dark'\n\d+\n$")
 
     def test_workers_of_gunicorn_use_the_client_of_their_master(self):
         self.check_gunicorn("sync")
