@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/connection.h"
 #include "client/key_value/bucket_items.h"
 #include "client/table/error_hints.h"
 #include "client/table_messages.h"
@@ -144,15 +143,14 @@ void OpenTableAsync(OpenedTable unopened, const TableShape& shape, bool may_crea
   std::make_shared<TableOpening>(std::move(unopened), shape, may_create, std::move(done))->Start();
 }
 
-// Only a Connection has a Runtime.
+// Only a Connection has a Runtime. It is also the sender, and belongs to a library above this one.
 absl::StatusOr<OpenedTable> OpenTable(Client& client, absl::string_view name,
                                       const TableShape& shape, bool may_create) {
   ASSIGN_OR_RETURN(Runtime* const runtime, Runtime::Of(client));
   return runtime->Wait(Future<absl::StatusOr<OpenedTable>>::Start([&](auto done) {
     const bool is_posted = runtime->Post([&, done] {
-      auto* const connection = static_cast<client::Connection*>(&client);
-      OpenTableAsync({{std::shared_ptr<void>(), connection}, *runtime, name}, shape, may_create,
-                     done);
+      auto* const sender = dynamic_cast<client::BucketSender*>(&client);
+      OpenTableAsync({{std::shared_ptr<void>(), sender}, *runtime, name}, shape, may_create, done);
     });
     if (!is_posted) done(Runtime::ClosedError());
   }));

@@ -15,6 +15,7 @@ constexpr size_t kGuessedNameBytesMax = 1024;
 // Returns the string that follows the first `member` and some of the `separators`.
 absl::string_view StringAfter(absl::string_view body, absl::string_view member,
                               absl::string_view separators) {
+  if (body.empty()) return "";  // memmem must not get a null pointer.
   const void* const found = memmem(body.data(), body.size(), member.data(), member.size());
   if (found == nullptr) return "";
   body = body.substr(
