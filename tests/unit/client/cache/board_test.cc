@@ -29,10 +29,10 @@ class BoardTest : public testing::Test {
   }
   // A check also fails if its thread stalls between two clocks, which looks like a jump of one.
   bool Checks(const std::string& ticket) {
-    const auto check = [&] {
-      return ringleader_board_check(mapped_, ticket.data(), ticket.size()) == 1;
-    };
-    return check() || check();
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      if (ringleader_board_check(mapped_, ticket.data(), ticket.size()) == 1) return true;
+    }
+    return false;
   }
   bool IsValid(const std::vector<Claim>& claims) {
     return Checks(writer_->TicketOf(claims, Duration::max()));
