@@ -83,7 +83,7 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("Longest key | {} bytes | {}", *BUCKET_KEYS),
         ("or fails. It refuses more than {}", "client/key_value/bucket_prefixes.cc kEntriesBytesMax"),
         ("refuses more than {}", "client/key_value/bucket_prefixes.cc kEntriesBytesMax"),
-        ("repeated read of up to {}", "client/protocol/cache_frames.h kCachedPageBytesMax"),
+        ("That holds up to {} in C++", "client/protocol/cache_frames.h kCachedPageBytesMax"),
         ("deletes each {} keys", "client/key_value/bucket_items.h kTransactionKeysMax"),
         ("up to {} keys with up to {}", "client/key_value/bucket_items.h kTransactionKeysMax",
          f"{TRANSACTION} item_bytes_max"),
