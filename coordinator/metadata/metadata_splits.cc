@@ -57,6 +57,7 @@ CommandOutcome Metadata::Split(const v1::FinishSplit& command, int64_t time_ms) 
   split.set_upper(AddChild(parent, token, range.last_token()));
   for (const uint64_t child : {split.lower(), split.upper()})
     partitions_.at(child).mutable_partition()->set_split_for(command.reason());
+  if (HasFeature(cluster_version_, replay::kSplitReasons)) split.set_reason(command.reason());
   split.set_seal_index(command.seal().index());
   split.set_last_table(catalog_.last_id());
   split.set_time_ms(time_ms);

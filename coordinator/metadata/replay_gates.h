@@ -30,6 +30,7 @@ inline constexpr Feature kTrimmedRecords{9};
 inline constexpr Feature kClosingShards{10};
 inline constexpr Feature kServerNames{10};
 inline constexpr Feature kKeptVersion{12};
+inline constexpr Feature kSplitReasons{13};
 
 }  // namespace ringleader::coordinator::replay
 

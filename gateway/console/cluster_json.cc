@@ -158,6 +158,7 @@ void WriteNewestSplits(const meta::MapUpdate& map, JsonWriter& json) {
     const meta::Split& split = map.splits(i);
     json.Object().Text("parent", absl::StrCat(split.parent()));
     json.Text("lower", absl::StrCat(split.lower())).Text("upper", absl::StrCat(split.upper()));
+    json.Text("splitFor", client::SplitReasonText(split.reason()));
     json.Text("token", TokenText(split.token())).Time("time", split.time_ms()).End();
   }
   json.End();

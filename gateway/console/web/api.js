@@ -22,7 +22,7 @@
  * @property {StorageNode[]} nodes
  * @property {Partition[]} partitions
  * @property {(Usage & {name: string, throttled: number, countedMs: number})[]} tables
- * @property {{parent: string, lower: string, upper: string, token: string, time: number}[]} splits
+ * @property {{parent: string, lower: string, upper: string, token: string, time: number, splitFor: string}[]} splits
  * @property {import("./charts.js").Traffic | null} traffic Null if the metadata leader gave none.
  * @property {number} timeMs When the browser received this answer.
  */

@@ -156,8 +156,8 @@ function showPartitions(cluster) {
     ["Parent", (split) => split.parent],
     ["Children", (split) => `${split.lower}, ${split.upper}`],
     ["At token", (split) => element("code", "", split.token)],
-    // Only a split's children keep its reason, until both have split too.
-    ["Split for", ({ lower, upper }) => (reasons.get(lower) ?? reasons.get(upper) ?? "no longer recorded") || "–"],
+    // Of a split before cluster version 13, only the children have the reason.
+    ["Split for", ({ splitFor, lower, upper }) => splitFor || reasons.get(lower) || reasons.get(upper) || "unknown"],
   ], "No partition has been split."));
 }
 

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import fs from "node:fs";
 import {
-  auditEvents, backups, control, createTable, dialogOf, dynamodb, enter, isActive, MARKUP, OPEN, openAs, pageTest,
-  picture, press, put, redisPort, request, secured, shows, signIn, spareNode, submit, until,
+  alter, auditEvents, backups, control, createTable, dialogOf, dynamodb, enter, isActive, MARKUP, OPEN, openAs,
+  pageTest, picture, press, put, redisPort, request, secured, shows, signIn, spareNode, submit, until,
 } from "./harness.mjs";
 
 const DIGITS = "12345678901234567890123456789012345678";
@@ -365,6 +365,10 @@ export function testChanges() {
     await page.click("nav >> text=Partitions");
     await shows(page, "#splits tr", new RegExp(`${id}.*operator$`));
     await shows(page, "#partition-list [data-title='Split for']", "operator");
+    await alter(page, "/console/cluster", (cluster) => cluster.partitions.forEach((each) => { each.splitFor = ""; }));
+    await page.locator("#partition-list [data-title='Split for']", { hasText: "operator" }).first()
+      .waitFor({ state: "detached" });
+    assert.match(await page.textContent("#splits"), /operator/, "the children's reasons are not needed");
   });
 
   pageTest("an item is edited while replicas move to a new node, and the Partitions page follows", async (page) => {

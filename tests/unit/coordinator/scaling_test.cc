@@ -21,6 +21,7 @@ class ScalingTest : public CatalogFixture {
     command.mutable_finish_split()->set_partition(partition);
     command.mutable_finish_split()->set_expected_plan_version(1);
     command.mutable_finish_split()->mutable_seal()->set_token(token);
+    command.mutable_finish_split()->set_reason(v1::SPLIT_REASON_SIZE);
     return metadata_.Apply(command);
   }
   CommandOutcome Register(uint64_t incarnation) {
@@ -70,6 +71,21 @@ TEST_F(ScalingTest, SplitsReachAClientAsChanges) {
   ASSERT_TRUE(map.Apply(change).ok());
   EXPECT_EQ(map.partitions().size(), 4U);
   EXPECT_EQ(map.FindPartition(1), nullptr);
+}
+
+TEST_F(ScalingTest, ASplitKeepsItsReasonWhenBothChildrenSplit) {
+  FormAt(replay::kSplitReasons.version);
+  ASSERT_TRUE(FinishSplit(1, 100).ok());
+  ASSERT_TRUE(FinishSplit(3, 50).ok());
+  ASSERT_TRUE(FinishSplit(4, 150).ok());
+  metadata_ = Metadata::FromImage(metadata_.Image()).value();
+  EXPECT_EQ(metadata_.MapSince(0).splits(0).reason(), v1::SPLIT_REASON_SIZE);
+}
+
+TEST_F(ScalingTest, ASplitOfTheLastReleaseIsReplayedWithoutItsReason) {
+  FormAt(replay::kSplitReasons.version - 1);
+  ASSERT_TRUE(FinishSplit(1, 100).ok());
+  EXPECT_EQ(metadata_.MapSince(0).splits(0).reason(), v1::SPLIT_REASON_NONE);
 }
 
 TEST_F(ScalingTest, TheRecordOfASplitEndsWhenNothingNeedsIt) {
