@@ -17,7 +17,10 @@ namespace {
 
 // The escapes keep a key from controlling a terminal, and make it valid UTF-8.
 void SetSubjectKey(absl::string_view key, data::v1::Subject& subject) {
-  const absl::string_view kept = key.substr(0, Subjects::kKeyBytesMax);
+  absl::string_view kept = key.substr(0, Subjects::kKeyBytesMax);
+  // A cut does not split a character, which has up to three continuation bytes.
+  for (int i = 0; i < 3 && kept.size() < key.size() && (key[kept.size()] & 0xc0) == 0x80; ++i)
+    kept.remove_suffix(1);
   subject.set_key_is_partial(kept.size() < key.size());
   subject.set_key(model::IsUtf8(kept) ? absl::Utf8SafeCHexEscape(kept) : absl::CHexEscape(kept));
 }

@@ -127,6 +127,14 @@ TEST(ActivityTest, FindsAPeriodicKeyAmongAMillionAndForgetsIt) {
   EXPECT_TRUE(activity.Report(TopAndSlow()).keys().empty());
 }
 
+TEST(ActivityTest, ALongKeyIsCutBetweenCharacters) {
+  std::string kept;
+  while (kept.size() + 3 <= serving::Subjects::kKeyBytesMax) kept += "日";
+  const data::v1::Subject subject = serving::Subjects::OfRedisKey(0, kept + "日本");
+  EXPECT_EQ(subject.key(), kept);
+  EXPECT_TRUE(subject.key_is_partial());
+}
+
 TEST(ActivityTest, MemoryIsBoundedAndTheWorstStay) {
   Simulation simulation(1);
   SimulatedClock clock(simulation, 1);
