@@ -78,4 +78,5 @@ async function connect() {
   else find("key-id", HTMLInputElement).focus();
 }
 
+find("loading", HTMLElement).remove();
 connect();

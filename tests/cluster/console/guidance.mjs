@@ -13,6 +13,16 @@ const TRIGGER = {
 };
 
 function testEditing() {
+  pageTest("guidance: a page whose script was not fetched asks for a reload", async (page) => {
+    await page.route("**/tables.js", (route) => route.abort());
+    await page.goto(`${OPEN}/console/`);
+    await shows(page, "#loading", "reload the page");
+    await page.unrouteAll();
+    await page.reload();
+    await shows(page, "#caller", "Open cluster");
+    assert.equal(await page.locator("#loading").count(), 0);
+  });
+
   pageTest("guidance: a save is reported although the next read fails, and Refresh reads the items", async (page) => {
     await createTable("notes", "kind");
     const wide = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i}`, { N: "1" }]));
