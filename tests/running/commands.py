@@ -23,6 +23,7 @@ GTEST_SKIPPED = re.compile(r"^\[  SKIPPED \] (\d+) tests?, listed below", re.M)
 SANITIZER_OPTIONS = {"TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1", "UBSAN_OPTIONS": "print_stacktrace=1"}
 # The time that an interrupted command gets to remove its containers and to end its servers.
 CLEANUP_SECONDS_MAX = 60
+STOPPED = 124  # the exit code of a command that has run out of time
 
 
 @dataclass
@@ -88,7 +89,7 @@ class Launcher:
             output.seek(0)
             text = output.read().decode(errors="replace")
         if processor_seconds is None:
-            return Ended(124, f"{text}\nstopped after {seconds_max} s\n")
+            return Ended(STOPPED, f"{text}\nstopped after {seconds_max} s\n")
         return Ended(process.returncode, text, processor_seconds)
 
     def await_end(self, process: subprocess.Popen[bytes], seconds_max: int,

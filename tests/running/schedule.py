@@ -13,10 +13,10 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
-from running.commands import Counts, Ended, Launcher, counts_of
+from running.commands import STOPPED, Counts, Ended, Launcher, counts_of
 from suites import Command, Suite, folder_of
 
-FAILURE = re.compile(r"^(?:FAIL: |ERROR: |To repeat: |\[  FAILED  \] |\w*Error: |stopped after ).{0,300}", re.M)
+FAILURE = re.compile(r"^(?:FAIL: |ERROR: |To repeat: |\[  FAILED  \] |not ok |\w*Error: |stopped after ).{0,300}", re.M)
 # A build yields the processor to the suites of real processes, so it may have to outlast the longest of them.
 BUILD_SECONDS_MAX = 14400
 IDLE = 19  # the niceness of work that keeps a core busy
@@ -154,6 +154,8 @@ class Schedule:
                 job.seconds, job.processor_seconds = time.monotonic() - started, ended.processor_seconds
                 job.counts = counts_of(ended.output, ended.exit_code)
                 job.failures = FAILURE.findall(ended.output)[:20]
+                if ended.exit_code == STOPPED:  # Its last lines tell a command that hung from one that was slow.
+                    job.failures += [line[:300] for line in ended.output.splitlines()[-12:-1]]
                 self.on_end(job, ended.output)
 
     def seconds_left(self) -> float:

@@ -13,20 +13,22 @@ const isFresh = (page) => page.locator("section:visible:not(.stale)").waitFor();
 function testAge() {
   pageTest("age: every page is marked within 5 s of a hung server, and recovers", async (page) => {
     await page.clock.install();
-    const pending = new Set();
-    page.on("request", (each) => pending.add(each));
-    for (const end of ["requestfinished", "requestfailed"]) page.on(end, (each) => pending.delete(each));
+    // The answers are held in the page, so that none of them can arrive after the moment of the hang.
+    await page.addInitScript(() => {
+      const send = fetch;
+      window.fetch = async (...request) => {
+        const response = await send(...request);
+        const text = await response.text();
+        await window.hang;
+        return Object.assign(response, { text: async () => text });
+      };
+    });
     for (const path of PAGES) {
       const name = path.split("/")[0];
       await page.goto(`${OPEN}/console/#${path}`);
       await page.locator(`#${name}:visible:not(.stale)`).waitFor();
-      // The server counts as hung once every earlier answer has arrived, and a check waits for its own.
-      const held = new Map();
-      await page.route("**", (route) => held.set(route.request(), route));
-      await page.clock.runFor(1600);
-      await until(() => [...pending].every((each) => held.has(each))
-        && [...held.keys()].some((each) => each.url().endsWith("/session")));
-      await page.clock.runFor(3400);
+      await page.evaluate(() => { window.hang = new Promise((end) => { window.endHang = end; }); });
+      await page.clock.runFor(5000);
       await picture(page, `old-${name}`);
       assert.equal(await page.locator(`#${name}.old`).count(), 1, name);
       const colored = await page.locator(`#${name} :is(.good, table)`).evaluateAll((all) => all.filter((each) => {
@@ -34,9 +36,8 @@ function testAge() {
         return !each;
       }).map((each) => each.textContent));
       assert.deepEqual(colored, [], `${name} shows these as current`);
-      await shows(page, "#error", /This page is old.*does not answer/); // A slow read may be named first.
-      await page.unrouteAll();
-      await Promise.allSettled([...held.values()].map((route) => route.continue()));
+      assert.match(await page.textContent("#error"), /This page is old.*does not answer/);
+      await page.evaluate(() => window.endHang());
       await isFresh(page);
     }
   });

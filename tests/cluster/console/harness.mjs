@@ -11,14 +11,16 @@ export const { port, otherSitePort, redisPort, pids, ringctl, backups, secured, 
   JSON.parse(process.env.SETTINGS);
 export const OPEN = `http://127.0.0.1:${port}`;
 const WAIT_MAX_MS = 60_000;
+const TEST_MAX_MS = 420_000; // Some calls of the browser have no limit of their own.
 export const MARKUP = `<img src=x onerror="window.wasRun=true"><script>window.wasRun=true</script>`;
 
 export const browser = await launch();
 
 /** Declares a test with a page of its own. An uncaught error or a violation of the security policy fails it. */
 export function pageTest(name, body, options = {}) {
-  test(name, async () => {
+  test(name, { timeout: TEST_MAX_MS }, async (running) => {
     const context = await browser.newContext({ ignoreHTTPSErrors: true, ...options });
+    running.after(() => context.close(), { timeout: WAIT_MAX_MS });
     context.setDefaultTimeout(WAIT_MAX_MS);
     const page = await context.newPage();
     const errors = [];
@@ -30,8 +32,6 @@ export function pageTest(name, body, options = {}) {
     } catch (error) {
       console.log(`The page shows: ${await page.innerText("body")}\n${errors.join("\n")}`);
       throw error;
-    } finally {
-      await context.close();
     }
   });
 }
