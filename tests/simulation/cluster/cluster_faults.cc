@@ -83,7 +83,8 @@ void ClusterFaults::RunFor(Duration span) {
   }
 }
 
-void ClusterFaults::Prolong(uint64_t operations, Duration span_max) {
+void ClusterFaults::Prolong(uint64_t operations, Duration span_max,
+                            const std::function<void()>& repair) {
   const auto is_wanting = [&] {
     return workload_.succeeded() < operations && world_.violation().empty();
   };
@@ -92,6 +93,7 @@ void ClusterFaults::Prolong(uint64_t operations, Duration span_max) {
   for (Duration rest{0}; is_wanting() && world_.simulation().now() < end; rest += kRestGrowth) {
     RunFor(pace_.every_max);
     world_.simulation().RunFor(rest);
+    repair();
   }
 }
 

@@ -8,6 +8,7 @@
 #define RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_FAULTS_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -32,8 +33,8 @@ class ClusterFaults {
   // Runs the world for `span` and injects meanwhile.
   void RunFor(Duration span);
   // The same, ever further apart, until so many operations have succeeded, for `span_max` at most.
-  // Counted: it must stay rare that a run needs it.
-  void Prolong(uint64_t operations, Duration span_max);
+  // Counted: it must stay rare that a run needs it. `repair` runs between the faults.
+  void Prolong(uint64_t operations, Duration span_max, const std::function<void()>& repair);
   // Mends everything: machines up and running, network clean, disks fine, nobody drains. A
   // coordinator whose log was damaged is emptied, as its error tells an operator to.
   void Heal();

@@ -390,6 +390,14 @@ void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexe
   }
 }
 
+// Few clients, and outage after outage: such a run needs longer to do enough. Meanwhile the
+// operator still restores lost metadata.
+void ProlongFaults(ClusterFaults& faults, Resizes* resizes, uint64_t operations) {
+  faults.Prolong(operations, kProlongedMax, [&] {
+    if (std::string ignored; resizes != nullptr) resizes->Recover(&ignored);
+  });
+}
+
 // Returns false if a key is not served, for a reason that the fault model names.
 bool HealAndServe(ClusterWorld& world, ClusterWorkload& workload, ClusterFaults& faults,
                   Resizes* resizes) {
@@ -422,8 +430,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   RunFaults(faults, faults_last, indexed, resizes, upgrade);
   pressure.Stop();
   restores.Stop();
-  // Few clients, and outage after outage: such a run needs longer to do enough.
-  faults.Prolong(before + kOperationsMin, kProlongedMax);
+  ProlongFaults(faults, resizes, before + kOperationsMin);
   rows.Stop();
   indexed.Stop();
   bank.Stop();
