@@ -1,4 +1,4 @@
-# Install rules. client/ and ctl/ install the client library and ringctl as the component `client`.
+# Install rules. client/ and tools/ctl/ install the client library and ringctl as the component `client`.
 # deploy/build-packages makes Debian packages from the components.
 
 # Component `server`: the programs, their systemd units, example configurations and the manual.
@@ -19,8 +19,7 @@ install(FILES /usr/share/doc/libleveldb-dev/copyright RENAME LICENSE.leveldb
 install(DIRECTORY docs DESTINATION share/doc/ringleader COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "*.png"
         PATTERN "*.svg" PATTERN __pycache__ EXCLUDE)
 # The manual links to the design pages beside the code.
-foreach(folder access client common coordinator ctl gateway jobs model node redis replication tests/bench
-               tests/simulation)
+foreach(folder client coordinator gateway jobs lib node replication tests/bench tests/simulation tools)
   file(GLOB_RECURSE pages RELATIVE ${PROJECT_SOURCE_DIR} ${folder}/*.md)
   list(FILTER pages EXCLUDE REGEX /node_modules/)
   foreach(page ${pages})

@@ -1,4 +1,4 @@
-# The three kinds of target. Includes are written from the repository's root: "model/item.h".
+# The three kinds of target.
 
 if(PROJECT_IS_TOP_LEVEL)
   add_custom_target(unit_tests)
@@ -22,7 +22,7 @@ function(ringleader_library name)
     ringleader_profile(ringleader_${name} fast)
   endif()
   add_library(ringleader::${name} ALIAS ringleader_${name})
-  target_include_directories(ringleader_${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
+  target_include_directories(ringleader_${name} PUBLIC "$<BUILD_INTERFACE:${RINGLEADER_INCLUDE_ROOTS}>")
   target_link_libraries(ringleader_${name} PUBLIC ${arg_DEPS})
   if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CURRENT_SOURCE_DIR MATCHES "^${PROJECT_SOURCE_DIR}/tests/")
     add_dependencies(libraries ringleader_${name})
@@ -69,12 +69,12 @@ function(ringleader_group name)
   endforeach()
 endfunction()
 
-# ringleader_mutants(TARGET): the program gets the mutants of common/probes/mutants.h. The groups that have some are
+# ringleader_mutants(TARGET): the program gets the mutants of lib/common/probes/mutants.h. The groups that have some are
 # compiled once more, as its own objects; these stand before the libraries, which so are asked for the others only.
 # After all libraries. A source that gets its first mutant is found when CMake runs next.
 function(ringleader_mutants target)
   get_property(sources GLOBAL PROPERTY RINGLEADER_MUTATED_SOURCES)
-  target_sources(${target} PRIVATE ${sources} ${PROJECT_SOURCE_DIR}/common/probes/mutants.cc)
+  target_sources(${target} PRIVATE ${sources} ${PROJECT_SOURCE_DIR}/lib/common/probes/mutants.cc)
   get_property(groups GLOBAL PROPERTY RINGLEADER_MUTATED_GROUPS)
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   foreach(source group IN ZIP_LISTS sources groups)
@@ -86,10 +86,10 @@ function(ringleader_mutants target)
 endfunction()
 
 # ringleader_claimed_versions(TARGET): the program claims to run other cluster versions than it does, for tests
-# (common/process/cluster_version.h). Its own object of that file stands before the library's. After all libraries.
+# (lib/common/process/cluster_version.h). Its own object of that file stands before the library's. After all libraries.
 function(ringleader_claimed_versions target)
   if(NOT TARGET claimed_versions)
-    add_library(claimed_versions OBJECT ${PROJECT_SOURCE_DIR}/common/process/cluster_version.cc)
+    add_library(claimed_versions OBJECT ${PROJECT_SOURCE_DIR}/lib/common/process/cluster_version.cc)
     target_compile_definitions(claimed_versions PRIVATE RINGLEADER_CLAIMED_VERSIONS)
     target_link_libraries(claimed_versions PRIVATE ringleader::common)
   endif()
@@ -106,7 +106,7 @@ function(ringleader_program name)
   else()
     ringleader_profile(${name} plain)
   endif()
-  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_include_directories(${name} PRIVATE ${RINGLEADER_INCLUDE_ROOTS})
   target_link_libraries(${name} PRIVATE ${arg_DEPS})
 endfunction()
 
@@ -115,12 +115,12 @@ endfunction()
 # a tenth less again. Sanitizers bring their own.
 function(ringleader_server name)
   ringleader_program(${name} ${ARGN})
-  target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/common/process/accept_when_full.cc
-                                 ${PROJECT_SOURCE_DIR}/common/process/cork_window_updates.cc
-                                 ${PROJECT_SOURCE_DIR}/common/process/count_received.cc)
+  target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/lib/common/process/accept_when_full.cc
+                                 ${PROJECT_SOURCE_DIR}/lib/common/process/cork_window_updates.cc
+                                 ${PROJECT_SOURCE_DIR}/lib/common/process/count_received.cc)
   if(RINGLEADER_SANITIZER STREQUAL "")
     # First, before whatever else defines malloc; nothing names it, so the linker would leave it out.
-    target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/common/process/huge_pages.cc)
+    target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/lib/common/process/huge_pages.cc)
     target_link_options(${name} PRIVATE -Wl,--push-state,--no-as-needed ${TCMALLOC_LIBRARY} -Wl,--pop-state)
   endif()
 endfunction()
@@ -138,7 +138,7 @@ function(ringleader_test name)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin/tests
                         UNITY_BUILD_BATCH_SIZE 12)
   ringleader_profile(${name} test)
-  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_include_directories(${name} PRIVATE ${RINGLEADER_INCLUDE_ROOTS})
   target_compile_definitions(${name} PRIVATE RINGLEADER_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   target_link_libraries(${name} PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)
   add_dependencies(unit_tests ${name})

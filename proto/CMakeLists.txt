@@ -1,4 +1,4 @@
-# C++ for the wire contracts: messages only. Calls go through common/net/network.h by method path, so that no
+# C++ for the wire contracts: messages only. Calls go through lib/common/net/network.h by method path, so that no
 # gRPC header is needed where a message is. Included as "ringleader/data/v1/data.pb.h".
 file(GLOB_RECURSE contracts CONFIGURE_DEPENDS *.proto)
 add_library(ringleader_proto STATIC ${contracts})

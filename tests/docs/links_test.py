@@ -7,8 +7,8 @@ from pathlib import Path
 
 
 ROOT = Path(__file__).resolve().parents[2]
-FOLDERS = ("access", "client", "cmake", "common", "coordinator", "ctl", "deploy", "docs", "dynamodb", "gateway", "jobs",
-           "model", "node", "proto", "redis", "replication", "serving", "standalone", "examples", "tests")
+FOLDERS = ("client", "cmake", "coordinator", "deploy", "docs", "examples", "gateway", "jobs", "lib", "node", "proto",
+           "replication", "tests", "tools")
 PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md")
                                       if "node_modules" not in page.parts)])
 # Released programs, packages and charts name these, so they must stay. metrics_test.py checks the anchors of alerts.

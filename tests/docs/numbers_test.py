@@ -19,12 +19,12 @@ NUMBER = rf"(\d[\d,.]*\d|\d)(?: ?({'|'.join(UNITS)})(?!\w))?"
 
 ADMISSION = "node/partition/state/admission.h"
 CATALOG = "coordinator/metadata/table_catalog.h"
-EXPRESSION = "model/expression/expression.h"
+EXPRESSION = "lib/model/expression/expression.h"
 METADATA = "coordinator/metadata/metadata.h"
 RECEIPTS = "node/partition/state/receipts/call_receipts.h"
 REQUEST = "client/routing/request_check.h"
 ROUTER = "client/routing/router_options.h"
-SCHEMA = "model/table_schema.h"
+SCHEMA = "lib/model/table_schema.h"
 SERVER = "serving/data_server.h"
 SESSIONS = "node/partition/state/sessions.h"
 TRANSACTION = "client/protocol/transactions.h"
@@ -35,15 +35,15 @@ BUCKET_KEYS = ("client/key_value/bucket_items.cc kHashedKeyBytesMax",
 # A constant is a file and a name. A third word is the value of its unit, if that is not a byte or a second.
 CLAIMS: dict[str, list[tuple[str, ...]]] = {
     "limits.md": [
-        ("Item size | {} ({} bytes", "model/item.h kItemBytesMax", "model/item.h kItemBytesMax"),
+        ("Item size | {} ({} bytes", "lib/model/item.h kItemBytesMax", "lib/model/item.h kItemBytesMax"),
         ("index entries, as encoded | {}", "node/execution/evaluate.h kMutationBytesMax"),
-        ("Nesting | {}", "model/attribute_value.h kLevelsMax"),
-        ("Number precision | {}", "model/decimal.h kDigitsMax"),
+        ("Nesting | {}", "lib/model/attribute_value.h kLevelsMax"),
+        ("Number precision | {}", "lib/model/decimal.h kDigitsMax"),
         ("Partition key | {}", f"{SCHEMA} kPartitionKeyBytesMax"),
         ("Sort key | {}", f"{SCHEMA} kSortKeyBytesMax"),
         ("Expression | {} bytes, {}", f"{EXPRESSION} kExpressionBytesMax", f"{EXPRESSION} kOperatorsMax"),
         ("Operands of `IN` | {}", f"{EXPRESSION} kInOperandsMax"),
-        ("Elements of a path | {}", "model/attribute_value.h kLevelsMax"),
+        ("Elements of a path | {}", "lib/model/attribute_value.h kLevelsMax"),
         ("Nested parentheses | {}", f"{EXPRESSION} kExpressionLevelsMax"),
         ("query or scan | {}", "node/execution/reads.h kPageBytesMax"),
         ("Transaction | {} items, {}", f"{TRANSACTION} actions_max", f"{TRANSACTION} item_bytes_max"),
@@ -92,7 +92,7 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("A watched prefix may have {}", "client/key_value/watched_reads.h kWatchedBytesMax"),
         ("which is {} unless an option", "client/include/ringleader/lock.h term 0.001"),
         ("polls every {}", f"{WATCH} kUnleasedPauseMax"),
-        ("not used for {}", "ctl/key_value/lock_table.cc unused_s"),
+        ("not used for {}", "tools/ctl/key_value/lock_table.cc unused_s"),
         ("shows every {} that it", "client/key_value/lock_queue.cc kLinePeriod"),
     ],
     "dynamodb.md": [

@@ -11,7 +11,7 @@ function(ringleader_fuzz_target name)
   add_executable(fuzz_${name} ${name}.cc ${arg_SOURCES})
   set_target_properties(fuzz_${name} PROPERTIES OUTPUT_NAME ${name} UNITY_BUILD OFF
     RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/fuzz)
-  target_include_directories(fuzz_${name} PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/client/include)
+  target_include_directories(fuzz_${name} PRIVATE ${RINGLEADER_INCLUDE_ROOTS} ${CMAKE_SOURCE_DIR}/client/include)
   target_link_libraries(fuzz_${name} PRIVATE ${arg_DEPS})
   ringleader_profile(fuzz_${name} plain)
   target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
@@ -27,7 +27,7 @@ ringleader_fuzz_target(keys DEPS ringleader::model)
 ringleader_fuzz_target(expressions DEPS ringleader::model)
 ringleader_fuzz_target(partiql DEPS ringleader::model)
 ringleader_fuzz_target(json
-  SOURCES ctl/frame/item_text.cc client/error.cc
+  SOURCES tools/ctl/frame/item_text.cc client/error.cc
   DEPS ringleader::records ringleader::model ringleader::proto absl::any_invocable)
 ringleader_fuzz_target(ion DEPS ringleader::records)
 ringleader_fuzz_target(dynamodb_request DEPS ringleader::dynamodb_request)

@@ -85,7 +85,7 @@ def included_by(content: bytes) -> list[Path]:
     """Returns the project's headers and contracts that a file names."""
     names = re.findall(r'^(?:#include|import) ["<]([^">]+)[">]', content.decode(), re.M)
     places = [ROOT / folder / name.replace(".pb.h", ".proto")
-              for name in names for folder in ("", "client/include", "proto")]
+              for name in names for folder in ("", "lib", "tools", "client/include", "proto")]
     return [place for place in places if place.is_file()]
 
 
@@ -122,7 +122,7 @@ def translation_units(paths: list[str]) -> list[list[str]]:
     for path in paths:
         stands_alone = re.search(r"\bint (main|LLVMFuzzerTestOneInput)\(|^#define (?!RINGLEADER)",
                                  (ROOT / path).read_text(), re.M) and path.endswith(".cc")
-        depth = 3 if path.startswith("tests/unit/") else 2 if path.startswith("tests/") else 1
+        depth = 3 if path.startswith("tests/unit/") else 2 if path.startswith(("tests/", "lib/", "tools/")) else 1
         folder = "/".join(path.split("/")[:depth])
         groups.setdefault(path if stands_alone else folder, []).append(path)
     units = []

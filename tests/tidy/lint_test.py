@@ -63,7 +63,7 @@ class LintTest(unittest.TestCase):
         self.assertIn("nullptr", lint.clang_tidy([source]))
 
     def test_the_lock_analysis_reports_a_guarded_field_that_is_used_without_its_lock(self) -> None:
-        header = self.write("count.h", '#include "common/base/mutex.h"\n'
+        header = self.write("count.h", '#include "lib/common/base/mutex.h"\n'
                             "struct Count { ringleader::Mutex mutex; int value ABSL_GUARDED_BY(mutex); };\n")
         for lock, is_reported in (("", True), ("ringleader::MutexLock lock(count.mutex);", False)):
             source = self.write("new.cc", f'#include "{header}"\nvoid Add(Count& count) {{ {lock} ++count.value; }}\n')

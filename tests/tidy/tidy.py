@@ -14,20 +14,21 @@ from collections.abc import Iterator
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 # DESIGN section 2: a folder may include itself and what stands below it.
-LAYERS = ["standalone", "coordinator", "node", "ctl", "gateway", "jobs", "serving", "client", "access", "replication",
+LAYERS = ["standalone", "ctl", "coordinator", "node", "gateway", "jobs", "serving", "client", "replication", "access",
           "dynamodb", "redis", "model", "common", "proto"]
+# The top folders that only group layers. The rules name a file as an #include does, without them.
+INCLUDE_ROOTS = ("lib/", "tools/")
 # Folders that must not include these lower folders either.
 FORBIDDEN_EDGES = {
-    "coordinator": ["node", "ctl"],
-    "node": ["ctl", "gateway", "jobs", "dynamodb", "client/cache", "client/include"],
+    "coordinator": ["node"],
+    "node": ["gateway", "jobs", "dynamodb", "client/cache", "client/include"],
     "node/partition": ["client/routing"],
-    "ctl": ["gateway", "serving", "replication"],
+    "ctl": ["coordinator", "node", "gateway", "serving", "replication"],
     "gateway": ["replication"],
     "jobs": ["replication"],
     "serving": ["replication"],
     "client": ["replication", "dynamodb", "redis"],
-    "access": ["replication"],
-    "replication": ["dynamodb", "redis", "model"],
+    "replication": ["access", "dynamodb", "redis", "model"],
     "dynamodb": ["redis"],
 }
 # The sub-folders of each folder, lowest first. A file may include its own sub-folder and earlier ones. "." stands for
@@ -115,6 +116,10 @@ LONG_FUNCTIONS = {
 COMMENT_OR_LITERAL = re.compile(r'//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"'
                                 r"|'(?:\\\w+|\\.|[^'\\\n])'", re.S)
 NOT_A_FUNCTION = re.compile(r"\b(namespace|class|struct|enum|union|extern)\b")
+
+
+def include_name(path: str) -> str:
+    return path.partition("/")[2] if path.startswith(INCLUDE_ROOTS) else path
 
 
 def layer_of(path):
@@ -249,7 +254,7 @@ def check_format(paths):
 
 def check_pages():
     """Each folder of the house has its page."""
-    for folder in LAYERS:
+    for folder in (root + layer for root in ("", *INCLUDE_ROOTS) for layer in LAYERS):
         if os.path.isdir(f"{ROOT}/{folder}") and os.listdir(f"{ROOT}/{folder}"):
             if not os.path.exists(f"{ROOT}/{folder}/README.md"):
                 yield folder, 1, "has no README.md: what it does, data flow, formats, failure cases"
@@ -261,7 +266,7 @@ def advise_on_sizes(paths: list[str]) -> Iterator[str]:
         with open(f"{ROOT}/{path}", encoding="utf-8") as file:
             if (lines := sum(1 for _ in file)) > FILE_LENGTH_MAX:
                 yield f"{path} has {lines} lines; split it if it has two jobs"
-    for folder, count in Counter(os.path.dirname(path) for path in paths if layer_of(path)).items():
+    for folder, count in Counter(os.path.dirname(path) for path in paths).items():
         if count > FOLDER_SOURCES_MAX:
             yield f"{folder} has {count} source files; consider sub-folders"
 
@@ -279,7 +284,7 @@ def main():
         with open(f"{ROOT}/{path}", encoding="utf-8") as file:
             lines = file.read().split("\n")
         for rule in RULES:
-            findings_by_rule[rule] += [(path, number, message) for number, message in rule(path, lines)]
+            findings_by_rule[rule] += [(path, number, message) for number, message in rule(include_name(path), lines)]
     # Other versions break some lines differently, and Debian 13 lacks this one.
     checks_format = " version 14." in subprocess.check_output(["clang-format", "--version"], text=True)
     if checks_format:

@@ -22,7 +22,7 @@ class VersionsTest(unittest.TestCase):
     (version,) = found_in("CMakeLists.txt", r"project\(ringleader VERSION (\S+)")
 
     def test_the_minor_version_is_the_newest_cluster_version(self):
-        header = "common/process/cluster_version.h"
+        header = "lib/common/process/cluster_version.h"
         (newest,) = found_in(header, r"uint32_t newest = (\w+);")
         self.assertEqual([self.version.split(".")[1]], found_in(header, rf"{newest} = (\d+);"))
 

@@ -411,7 +411,7 @@ class MatrixTest(SecuredTest):
 
     def test_every_dynamodb_operation_refuses_bad_callers(self) -> None:
         self.assertEqual(
-            set(re.findall(r"(?m)^OPERATION\((\w+),", source("dynamodb/request/operation_list.inc"))),
+            set(re.findall(r"(?m)^OPERATION\((\w+),", source("lib/dynamodb/request/operation_list.inc"))),
             set(HTTP_OPERATIONS),
         )
         streams = self.client("dynamodbstreams", self.root)
@@ -453,9 +453,9 @@ class MatrixTest(SecuredTest):
 
     def test_every_iam_action_refuses_bad_callers(self) -> None:
         rows = re.findall(
-            r'\{"(iam|sts|ringleader):(\w+)",[^"}]*(?:"([^}]*)")?\}', source("access/iam/actions.cc")
+            r'\{"(iam|sts|ringleader):(\w+)",[^"}]*(?:"([^}]*)")?\}', source("lib/access/iam/actions.cc")
         )
-        self.assertEqual(len(rows), len(re.findall(r'\{"\w+:\w+"', source("access/iam/actions.cc"))))
+        self.assertEqual(len(rows), len(re.findall(r'\{"\w+:\w+"', source("lib/access/iam/actions.cc"))))
         self.assertGreater(len(rows), 60)
         errors = {
             "none": "MissingAuthenticationToken",

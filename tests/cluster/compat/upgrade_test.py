@@ -1,6 +1,6 @@
 """Protects upgrades of a running cluster: process by process under checked load, back as long as the cluster's version
 is not raised, and no way back afterwards. The programs are today's, but claim to be older or newer builds
-(common/process/cluster_version.h)."""
+(lib/common/process/cluster_version.h)."""
 
 import subprocess
 import time

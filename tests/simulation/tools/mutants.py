@@ -1,4 +1,4 @@
-"""Does the simulator see a fault? Switches each of the deliberate faults (common/probes/mutants.h) on and looks for a seed that fails.
+"""Does the simulator see a fault? Switches each of the deliberate faults (lib/common/probes/mutants.h) on and looks for a seed that fails.
 
   mutants.py suite BUILD                     what CI runs: a few are found, and no product has any. Closing line: `N passed, N failed`
   mutants.py measure BUILD [NAME ...]        seeds until each is found, in several tries; prints a table, and fails if a try missed
@@ -17,7 +17,7 @@ from dataclasses import dataclass
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
-FOLDERS = ("coordinator", "node", "gateway", "jobs", "serving", "client", "access", "replication", "model", "common")
+FOLDERS = ("coordinator", "node", "gateway", "jobs", "client", "replication", "lib")
 PRODUCTS = ("ring-node", "ring-coordinator", "ringctl", "ring-bench", "ring-sim")
 SEEDS_OF_A_TRY = 1_000_000  # how far apart the tries' first seeds are
 

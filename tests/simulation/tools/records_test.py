@@ -108,10 +108,10 @@ class RecordTest(RecordsTest):
 
     def test_what_is_not_committed_is_not_run(self):
         ring_sim = self.ring_sim(printed("raft"))
-        with mock.patch.object(record, "git", lambda *words: " M common/env/clock.h"):
+        with mock.patch.object(record, "git", lambda *words: " M lib/common/env/clock.h"):
             code, said = self.call(record, "1-1000", "--world", "raft", "--ring-sim", ring_sim)
         self.assertEqual((code, "\t" in said), (2, False))
-        self.assertIn("common/env/clock.h", said)
+        self.assertIn("lib/common/env/clock.h", said)
 
 
 class CoverageTest(RecordsTest):
