@@ -14,7 +14,7 @@ include(precompile)    # optimization levels and precompiled headers
 include(targets)       # ringleader_library, ringleader_program, ringleader_test
 
 # Top of this list may use what is below it, never the other way round; tests/tidy enforces it.
-set(folders proto lib/common lib/model lib/redis lib/dynamodb lib/access replication client serving jobs gateway
+set(folders proto lib/common lib/model lib/redis lib/dynamodb lib/access replication client client/serving jobs gateway
             node coordinator tools/ctl tools/standalone tests)
 # As part of another project, only the client library is built.
 if(NOT PROJECT_IS_TOP_LEVEL)

@@ -1,5 +1,6 @@
 # What coordinators embed: the router, over any network.
-file(GLOB routing_sources CONFIGURE_DEPENDS routing/*.cc protocol/table_description.cc protocol/transactions.cc)
+file(GLOB routing_sources CONFIGURE_DEPENDS routing/*.cc routing/reads/*.cc
+  protocol/table_description.cc protocol/transactions.cc)
 ringleader_library(routing
   SOURCES ${routing_sources}
   DEPS ringleader::model ringleader::common ringleader::proto
@@ -13,7 +14,8 @@ ringleader_library(item_cache SOURCES cache/item_cache.cc
 # Reads from it, and the sessions with nodes that fill it; and calls of the metadata leader: over any network, for
 # coordinators too.
 set(cached_reads_sources cache/cached_reads.cc cache/cache_lane.cc cache/invalidation_notices.cc cache/item_watches.cc
-  cache/cache_keys.cc cache/cache_routes.cc cache/lease_policy.cc cache/page_forms.cc cache/page_holds.cc admin.cc error.cc)
+  cache/cache_keys.cc cache/cache_routes.cc cache/lease_policy.cc cache/page_forms.cc cache/page_holds.cc
+  calls/admin.cc calls/error.cc)
 ringleader_library(cached_reads
   SOURCES ${cached_reads_sources}
   DEPS ringleader::routing ringleader::item_cache ringleader::model ringleader::common)
@@ -21,13 +23,13 @@ target_include_directories(ringleader_cached_reads PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 
 # Tables, buckets, watches and locks over any BucketSender. The gateways' key-value service uses them too.
-file(GLOB handles_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} table/*.cc key_value/*.cc
-  client.cc client_request.cc table_messages.cc)
-ringleader_library(handles SOURCES ${handles_sources} DEPS ringleader::cached_reads)
+file(GLOB_RECURSE handles_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} table/*.cc key_value/*.cc)
+ringleader_library(handles
+  SOURCES ${handles_sources} calls/client.cc calls/client_request.cc calls/table_messages.cc
+  DEPS ringleader::cached_reads)
 
 # The library: the public interface over the router, and gRPC.
-file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
-list(REMOVE_ITEM sources ${cached_reads_sources} ${handles_sources})
+file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} connection/*.cc)
 ringleader_library(client
   SOURCES ${sources}
   DEPS ringleader::handles ringleader::routing ringleader::cached_reads ringleader::grpc_network)

@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/serving/activity/table_metrics.h"
 #include "coordinator/auth/access_service.h"
 #include "coordinator/control/director.h"
 #include "coordinator/coordinator.h"
@@ -15,7 +16,6 @@
 #include "coordinator/service/gateway_service.h"
 #include "coordinator/sickness/verdict.h"
 #include "replication/runtime/runtime_metrics.h"
-#include "serving/activity/table_metrics.h"
 
 namespace ringleader::coordinator {
 namespace {

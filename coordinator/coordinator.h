@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "client/serving/activity/inspector.h"
 #include "common/env/executor.h"
 #include "common/net/unary_client.h"
 #include "common/net/unary_server.h"
@@ -29,7 +30,6 @@
 #include "coordinator/service/services.h"
 #include "gateway/data/data_door.h"
 #include "replication/runtime/runtime.h"
-#include "serving/activity/inspector.h"
 
 namespace ringleader::iam {
 class Authenticator;

@@ -12,11 +12,11 @@
 #include <vector>
 
 #include "client/routing/map_watcher.h"
+#include "client/serving/activity/inspector.h"
 #include "common/net/unary_client.h"
 #include "common/server/admin_server.h"
 #include "common/server/clock_echoes.h"
 #include "gateway/data/data_door.h"
-#include "serving/activity/inspector.h"
 
 namespace ringleader::gateway {
 

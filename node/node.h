@@ -25,6 +25,7 @@
 #include <string>
 #include <vector>
 
+#include "client/serving/activity/inspector.h"
 #include "common/env/random.h"
 #include "common/process/cluster_version.h"
 #include "common/server/admin_server.h"
@@ -55,7 +56,6 @@
 #include "node/storage/reads/read_pool.h"
 #include "node/storage/storage_metrics.h"
 #include "replication/runtime/runtime.h"
-#include "serving/activity/inspector.h"
 
 namespace ringleader {
 

@@ -1,11 +1,11 @@
 // Opens buckets, and gives BucketHandle the calls on single keys.
 #include "ringleader/bucket.h"
 
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 #include "client/key_value/bucket_calls.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/open_table.h"
-#include "client/key_value/subscription.h"
+#include "client/key_value/watches/subscription.h"
 
 namespace ringleader {
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 #include "client/key_value/bucket_format.h"
 #include "client/key_value/bucket_items.h"
 #include "client/table/error_hints.h"

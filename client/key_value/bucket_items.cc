@@ -1,6 +1,6 @@
 #include "client/key_value/bucket_items.h"
 
-#include "client/key_value/watched_reads.h"
+#include "client/key_value/watches/watched_reads.h"
 #include "client/table/error_hints.h"
 #include "common/probes/mutants.h"
 #include "model/item_codec.h"

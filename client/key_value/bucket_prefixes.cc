@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "client/client_request.h"
-#include "client/errors.h"
+#include "client/calls/client_request.h"
+#include "client/calls/errors.h"
 #include "client/key_value/bucket_calls.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/opened_table.h"

@@ -1,5 +1,5 @@
 // Turns the conditions and writes of a BucketTransaction into one action for each key.
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/opened_table.h"
 #include "client/table/error_hints.h"

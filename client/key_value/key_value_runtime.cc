@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/errors.h"
+#include "client/calls/errors.h"
 
 namespace ringleader::key_value {
 

@@ -18,9 +18,9 @@
 #include <string>
 #include <utility>
 
-#include "client/await.h"
+#include "client/calls/await.h"
 #include "client/key_value/cluster_clock.h"
-#include "client/key_value/watched_reads.h"
+#include "client/key_value/watches/watched_reads.h"
 #include "common/base/check.h"
 #include "common/base/fork_mark.h"
 #include "common/base/status.h"

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/calls/table_messages.h"
 #include "client/key_value/bucket_items.h"
 #include "client/table/error_hints.h"
-#include "client/table_messages.h"
 
 namespace ringleader::key_value {
 namespace {

@@ -1,6 +1,6 @@
 #include "client/key_value/opened_table.h"
 
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 
 namespace ringleader::key_value {
 namespace {

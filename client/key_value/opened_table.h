@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "client/bucket_sender.h"
+#include "client/calls/bucket_sender.h"
 #include "client/key_value/key_value_runtime.h"
 #include "ringleader/bucket.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/opened_table.h"

@@ -7,9 +7,9 @@
 #include "client/protocol/timing.h"
 #include "client/protocol/unchecked.h"
 #include "client/routing/incarnation.h"
+#include "client/routing/reads/scan.h"
 #include "client/routing/request_check.h"
 #include "client/routing/router_operation.h"
-#include "client/routing/scan.h"
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 

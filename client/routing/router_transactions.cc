@@ -4,10 +4,10 @@
 
 #include "client/protocol/transactions.h"
 #include "client/routing/incarnation.h"
+#include "client/routing/reads/transact_get.h"
 #include "client/routing/request_key.h"
 #include "client/routing/router.h"
 #include "client/routing/router_operation.h"
-#include "client/routing/transact_get.h"
 
 namespace ringleader::client {
 namespace {

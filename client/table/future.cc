@@ -1,6 +1,6 @@
 #include "ringleader/future.h"
 
-#include "client/await.h"
+#include "client/calls/await.h"
 #include "common/base/check.h"
 #include "common/env/executor.h"
 

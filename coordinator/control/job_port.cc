@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "common/probes/mutants.h"
 #include "coordinator/metadata/table_definition.h"
 #include "jobs/runner/record_keys.h"

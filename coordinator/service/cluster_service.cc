@@ -6,7 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "client/admin.h"
+#include "client/calls/admin.h"
 #include "common/net/coordinator_calls.h"
 #include "common/net/unary_server.h"
 #include "coordinator/control/leader_route.h"

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/serving/activity/inspector.h"
 #include "coordinator/metadata/server_labels.h"
-#include "serving/activity/inspector.h"
 
 namespace ringleader::coordinator {
 namespace {

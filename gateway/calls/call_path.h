@@ -6,10 +6,10 @@
 #include <memory>
 #include <string>
 
+#include "client/serving/activity/activity.h"
 #include "common/env/executor.h"
 #include "common/flow/byte_budget.h"
 #include "gateway/calls/request_admission.h"
-#include "serving/activity/activity.h"
 
 namespace ringleader::gateway {
 

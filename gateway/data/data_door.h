@@ -21,6 +21,8 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "client/serving/activity/activity.h"
+#include "client/serving/data_server.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/random.h"
@@ -31,8 +33,6 @@
 #include "gateway/key_value/key_value_service.h"
 #include "gateway/workers/worker.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
-#include "serving/activity/activity.h"
-#include "serving/data_server.h"
 
 namespace ringleader::gateway {
 

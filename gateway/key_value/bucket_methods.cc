@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 #include "client/key_value/bucket_calls.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/bucket_prefixes.h"

@@ -6,13 +6,13 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/serving/parse_request.h"
 #include "common/base/crc32c.h"
 #include "common/process/features.h"
 #include "gateway/key_value/methods.h"
 #include "gateway/key_value/shared_calls.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
-#include "serving/parse_request.h"
 
 namespace ringleader::gateway {
 namespace {

@@ -2,9 +2,9 @@
 #include <stop_token>
 #include <utility>
 
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value/lock_claim.h"
+#include "client/key_value/locks/lock_claim.h"
 #include "client/table/error_hints.h"
 #include "common/probes/rare_branches.h"
 #include "gateway/key_value/methods.h"

@@ -12,7 +12,7 @@
 #include <string>
 #include <utility>
 
-#include "client/key_value/lock_claim.h"
+#include "client/key_value/locks/lock_claim.h"
 #include "common/env/executor.h"
 
 namespace ringleader::gateway {

@@ -5,8 +5,8 @@
 #include <functional>
 #include <string>
 
-#include "client/key_value/lock_holding.h"
-#include "client/key_value/watched_reads.h"
+#include "client/key_value/locks/lock_holding.h"
+#include "client/key_value/watches/watched_reads.h"
 #include "gateway/key_value/served_call.h"
 
 namespace ringleader::gateway {

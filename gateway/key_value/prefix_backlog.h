@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "client/key_value/prefix_state.h"
+#include "client/key_value/watches/prefix_state.h"
 #include "ringleader/kv/v1/kv.pb.h"
 
 namespace ringleader::gateway {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "access/request_authorization.h"
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "client/protocol/call_attempts.h"
 #include "client/routing/unchanged_writes.h"
 #include "common/probes/mutants.h"

@@ -3,10 +3,10 @@
 #include <optional>
 #include <utility>
 
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/bucket_prefixes.h"
-#include "client/key_value/lock_records.h"
+#include "client/key_value/locks/lock_records.h"
 #include "gateway/key_value/methods.h"
 #include "gateway/key_value/prefix_backlog.h"
 

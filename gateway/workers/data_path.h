@@ -9,7 +9,7 @@
 #include <functional>
 #include <utility>
 
-#include "client/admin.h"
+#include "client/calls/admin.h"
 #include "client/routing/request_sender.h"
 #include "common/flow/deadline.h"
 

@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/admin.h"
 #include "client/cache/cached_reads.h"
+#include "client/calls/admin.h"
 #include "client/routing/request_sender.h"
 #include "common/process/cluster_version.h"
 #include "gateway/workers/data_path.h"

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "client/routing/stream_follower.h"
+#include "client/routing/reads/stream_follower.h"
 #include "jobs/steps/blocking_router.h"
 #include "jobs/steps/catalog_client.h"
 #include "ringleader/backup/v1/backup.pb.h"

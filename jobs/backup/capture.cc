@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/protocol/table_description.h"
-#include "client/routing/paged_scan.h"
+#include "client/routing/reads/paged_scan.h"
 #include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"

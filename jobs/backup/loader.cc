@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "client/routing/request_key.h"
 #include "client/routing/write_sessions.h"
 #include "common/base/crc32c.h"

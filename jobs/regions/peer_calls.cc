@@ -3,7 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/protocol/table_description.h"
-#include "client/routing/paged_scan.h"
+#include "client/routing/reads/paged_scan.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "jobs/regions/region_calls.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/admin.h"
+#include "client/calls/admin.h"
 #include "common/net/credential_keys.h"
 
 namespace ringleader::regions {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/routing/paged_scan.h"
-#include "client/routing/stream_follower.h"
+#include "client/routing/reads/paged_scan.h"
+#include "client/routing/reads/stream_follower.h"
 #include "common/base/logging.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "common/base/status.h"
 
 namespace ringleader::backup {

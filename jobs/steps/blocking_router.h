@@ -6,7 +6,7 @@
 #include <atomic>
 #include <vector>
 
-#include "client/routing/paged_scan.h"
+#include "client/routing/reads/paged_scan.h"
 #include "client/routing/request_sender.h"
 #include "jobs/runner/waits.h"
 

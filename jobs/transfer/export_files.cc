@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/protocol/table_description.h"
-#include "client/routing/paged_scan.h"
+#include "client/routing/reads/paged_scan.h"
 #include "common/base/crc32c.h"
 #include "common/base/status.h"
 #include "jobs/formats/export_lines.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/routing/paged_scan.h"
+#include "client/routing/reads/paged_scan.h"
 #include "common/base/status.h"
 #include "jobs/transfer/load_plan.h"
 #include "model/large_items.h"

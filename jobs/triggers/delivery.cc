@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"

@@ -23,7 +23,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/routing/stream_follower.h"
+#include "client/routing/reads/stream_follower.h"
 #include "common/async/backoff.h"
 #include "jobs/runner/worker.h"
 #include "jobs/triggers/event.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "client/routing/shards.h"
+#include "client/routing/reads/shards.h"
 
 namespace ringleader::triggers {
 namespace {

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "client/routing/map.h"
-#include "client/routing/stream_follower.h"
+#include "client/routing/reads/stream_follower.h"
 #include "jobs/runner/runtime.h"
 #include "jobs/triggers/target.h"
 

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
+#include "client/serving/activity/activity.h"
 #include "model/large_items.h"
-#include "serving/activity/activity.h"
 
 namespace ringleader {
 namespace {

@@ -2,13 +2,13 @@
 
 #include <utility>
 
+#include "client/serving/activity/table_metrics.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/probes/rare_branches.h"
 #include "node/execution/reads.h"
 #include "node/partition/state/stream_reads.h"
-#include "serving/activity/table_metrics.h"
 
 namespace ringleader {
 namespace {

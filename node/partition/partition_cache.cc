@@ -2,13 +2,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/serving/activity/table_metrics.h"
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "node/execution/reads.h"
 #include "node/partition/partition.h"
 #include "node/partition/queue/footprints.h"
-#include "serving/activity/table_metrics.h"
 
 namespace ringleader {
 namespace {

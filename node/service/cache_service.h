@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/serving/activity/activity.h"
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
 #include "common/net/network.h"
@@ -25,7 +26,6 @@
 #include "node/partition/partition.h"
 #include "node/partition/state/registry.h"
 #include "replication/replica/replica.h"
-#include "serving/activity/activity.h"
 
 namespace ringleader::access {
 class Authorizer;

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "client/protocol/transactions.h"
+#include "client/serving/activity/activity.h"
 #include "model/codec/key_codec.h"
 #include "model/item_codec.h"
 #include "node/execution/evaluate.h"
-#include "serving/activity/activity.h"
 
 namespace ringleader {
 namespace {

@@ -1,5 +1,5 @@
 // ringleader.data.v1.Data as a node serves it: requests for the partitions that are here
-// (serving/data_server.h has the streams). A frame's requests are sorted by partition, and
+// (client/serving/data_server.h has the streams). A frame's requests are sorted by partition, and
 // each partition gets its share as one task of its applier.
 //
 // Thread-safe. Destroyed after the Listener that serves it and after the runtime, whose appliers
@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/serving/data_server.h"
 #include "common/env/clock.h"
 #include "common/metrics/request_metrics.h"
 #include "common/net/network.h"
@@ -19,7 +20,6 @@
 #include "node/partition/queue/table_queues.h"
 #include "node/partition/state/registry.h"
 #include "replication/replica/replica.h"
-#include "serving/data_server.h"
 
 namespace ringleader {
 

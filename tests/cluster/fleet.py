@@ -1,4 +1,4 @@
-"""Runs processes of fleet-client (tests/bench/fleet_client.cc) on one table, and collects their reports."""
+"""Runs processes of fleet-client (tests/bench/programs/fleet_client.cc) on one table, and collects their reports."""
 
 import collections
 import json

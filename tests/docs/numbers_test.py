@@ -25,10 +25,10 @@ RECEIPTS = "node/partition/state/receipts/call_receipts.h"
 REQUEST = "client/routing/request_check.h"
 ROUTER = "client/routing/router_options.h"
 SCHEMA = "lib/model/table_schema.h"
-SERVER = "serving/data_server.h"
+SERVER = "client/serving/data_server.h"
 SESSIONS = "node/partition/state/sessions.h"
 TRANSACTION = "client/protocol/transactions.h"
-WATCH = "client/key_value/watched_reads.cc"
+WATCH = "client/key_value/watches/watched_reads.cc"
 BUCKET_KEYS = ("client/key_value/bucket_items.cc kHashedKeyBytesMax",
                "client/key_value/bucket_items.cc kOrderedKeyBytesMax")
 
@@ -88,12 +88,12 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("up to {} keys with up to {}", "client/key_value/bucket_items.h kTransactionKeysMax",
          f"{TRANSACTION} item_bytes_max"),
         ("beyond {} caching clients of one node", "node/lease/cache_sessions.h sessions_max"),
-        ("Above {}, the poll", "client/key_value/watched_reads.h kSmallResultBytesMax"),
-        ("A watched prefix may have {}", "client/key_value/watched_reads.h kWatchedBytesMax"),
+        ("Above {}, the poll", "client/key_value/watches/watched_reads.h kSmallResultBytesMax"),
+        ("A watched prefix may have {}", "client/key_value/watches/watched_reads.h kWatchedBytesMax"),
         ("which is {} unless an option", "client/include/ringleader/lock.h term 0.001"),
         ("polls every {}", f"{WATCH} kUnleasedPauseMax"),
         ("not used for {}", "tools/ctl/key_value/lock_table.cc unused_s"),
-        ("shows every {} that it", "client/key_value/lock_queue.cc kLinePeriod"),
+        ("shows every {} that it", "client/key_value/locks/lock_queue.cc kLinePeriod"),
     ],
     "dynamodb.md": [
         ("holds its outcome, for {}", f"{RECEIPTS} lifetime"),
@@ -116,7 +116,7 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("{} partitions of {} hold", f"{METADATA} kPartitionsMax", "coordinator/placement/split_reasons.h bytes"),
     ],
     "../CHANGELOG.md": [
-        ("After {} failed attempts", "client/key_value/watched_reads.h kTornReadsMax"),
+        ("After {} failed attempts", "client/key_value/watches/watched_reads.h kTornReadsMax"),
     ],
 }
 

@@ -18,7 +18,7 @@ class ReferenceTest(unittest.TestCase):
 
     def test_the_error_kinds_are_those_of_the_library(self) -> None:
         kinds = re.findall(r"^  (k\w+)", (ROOT / "client/include/ringleader/error.h").read_text(), re.M)
-        names = re.findall(r'\{"(.*)", absl::StatusCode', (ROOT / "client/error.cc").read_text())
+        names = re.findall(r'\{"(.*)", absl::StatusCode', (ROOT / "client/calls/error.cc").read_text())
         listed = re.findall(r"^\| `(k\w+)` \| (.*?) \|", (ROOT / "docs/reference/errors.md").read_text(), re.M)
         self.assertIn(("kThrottled", "throttled"), listed)
         self.assertCountEqual(listed, [row for row in zip(kinds, names, strict=True) if row[0] != "kNone"])

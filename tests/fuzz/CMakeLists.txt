@@ -27,7 +27,7 @@ ringleader_fuzz_target(keys DEPS ringleader::model)
 ringleader_fuzz_target(expressions DEPS ringleader::model)
 ringleader_fuzz_target(partiql DEPS ringleader::model)
 ringleader_fuzz_target(json
-  SOURCES tools/ctl/frame/item_text.cc client/error.cc
+  SOURCES tools/ctl/frame/item_text.cc client/calls/error.cc
   DEPS ringleader::records ringleader::model ringleader::proto absl::any_invocable)
 ringleader_fuzz_target(ion DEPS ringleader::records)
 ringleader_fuzz_target(dynamodb_request DEPS ringleader::dynamodb_request)

@@ -11,7 +11,7 @@ ringleader_library(simulation
   DEPS ringleader::simulated_file_system ringleader::replication)
 
 # The whole cluster: with the above all of ring-sim but its main.
-file(GLOB cluster_sources CONFIGURE_DEPENDS cluster/*.cc env/blocking_waits.cc run/seed_workers.cc)
+file(GLOB_RECURSE cluster_sources CONFIGURE_DEPENDS cluster/*.cc env/blocking_waits.cc run/seed_workers.cc)
 ringleader_library(cluster_simulation PLAIN
   SOURCES ${cluster_sources}
   DEPS ringleader::simulation ringleader::coordinator ringleader::backup ringleader::node ringleader::client)

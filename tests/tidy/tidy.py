@@ -14,7 +14,7 @@ from collections.abc import Iterator
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 # DESIGN section 2: a folder may include itself and what stands below it.
-LAYERS = ["standalone", "ctl", "coordinator", "node", "gateway", "jobs", "serving", "client", "replication", "access",
+LAYERS = ["standalone", "ctl", "coordinator", "node", "gateway", "jobs", "client", "replication", "access",
           "dynamodb", "redis", "model", "common", "proto"]
 # The top folders that only group layers. The rules name a file as an #include does, without them.
 INCLUDE_ROOTS = ("lib/", "tools/")
@@ -23,10 +23,9 @@ FORBIDDEN_EDGES = {
     "coordinator": ["node"],
     "node": ["gateway", "jobs", "dynamodb", "client/cache", "client/include"],
     "node/partition": ["client/routing"],
-    "ctl": ["coordinator", "node", "gateway", "serving", "replication"],
+    "ctl": ["coordinator", "node", "gateway", "client/serving", "replication"],
     "gateway": ["replication"],
     "jobs": ["replication"],
-    "serving": ["replication"],
     "client": ["replication", "dynamodb", "redis"],
     "replication": ["access", "dynamodb", "redis", "model"],
     "dynamodb": ["redis"],
@@ -42,7 +41,8 @@ SUB_FOLDERS = {
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "access": ["policy", "identity", "audit", ".", "oidc", "iam"],
     "jobs": ["formats", "snapshot", "runner", "triggers", "regions", "steps", "backup", "transfer", "calls", "."],
-    "client": ["include", "protocol", "routing", "cache", "board", ".", "table", "key_value"],
+    "client": ["include", "protocol", "routing", "cache", "board", "calls", "table", "key_value", "connection",
+               "serving"],
     "gateway": ["workers", "calls", "grpc", "key_value", "data", "dynamodb", "redis", "console", "."],
     "gateway/dynamodb": ["operations", "lambda"],
     "gateway/redis": ["io", "storage", "scripts", "execution", "messaging", "background", "server", "."],
@@ -53,8 +53,6 @@ SUB_FOLDERS = {
     "coordinator": ["metadata", "placement", "health", "sickness", "bootstrap", "control", "recovery", "service", "auth", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "gateways", "sick", "regions", "key_value", "."],
 }
-# A connection owns the runtime of its buckets and locks.
-UPWARD_INCLUDES = {("client/connection.cc", "client/key_value/key_value_runtime.h")}
 # The two protocols are independent of each other, and so are the kinds of job.
 FORBIDDEN_SUB_FOLDER_EDGES = {("gateway", "redis", "dynamodb"), ("jobs", "regions", "triggers"),
                               *(("jobs", kind, other) for kind in ("steps", "backup", "transfer") for other in ("triggers", "regions"))}
@@ -170,8 +168,6 @@ def check_order_within(folder: str, path: str, lines: list[str]) -> Iterator[tup
     for number, line in enumerate(lines, 1):
         match = re.match(rf'#include "({folder}/[^"]*)', line)
         other = sub_folder_of(match.group(1), folder) if match else own
-        if match and (path, match.group(1)) in UPWARD_INCLUDES:
-            continue
         if other in order[order.index(own) + 1:] or (folder, own, other) in FORBIDDEN_SUB_FOLDER_EDGES:
             yield number, f"{folder}/{own}/ must not include {folder}/{other}/"
 

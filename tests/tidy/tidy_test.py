@@ -20,8 +20,8 @@ class TidyTest(unittest.TestCase):
         self.assertFalse(findings(tidy.check_layering, "node/a.h", '#include "replication/types.h"'))
         self.assertTrue(findings(tidy.check_layering, "node/partition/a.h", '#include "client/routing/router.h"'))
         self.assertFalse(findings(tidy.check_layering, "node/service/a.h", '#include "client/routing/router.h"'))
-        self.assertFalse(findings(tidy.check_layering, "node/a.h", '#include "serving/data_server.h"'))
-        self.assertTrue(findings(tidy.check_layering, "client/a.h", '#include "serving/data_server.h"'))
+        self.assertFalse(findings(tidy.check_layering, "node/a.h", '#include "client/serving/data_server.h"'))
+        self.assertTrue(findings(tidy.check_sub_folders, "client/cache/a.h", '#include "client/serving/data_server.h"'))
         self.assertTrue(findings(tidy.check_layering, "ctl/apply/table_request.cc", '#include "gateway/dynamodb/a.h"'))
 
     def test_a_long_function_is_found_and_a_long_class_is_not(self):

@@ -3,7 +3,7 @@
 #include <iostream>
 
 #include "absl/strings/ascii.h"
-#include "client/aws_profile.h"
+#include "client/connection/aws_profile.h"
 #include "common/base/build_info.h"
 #include "common/base/logging.h"
 #include "common/net/address.h"

@@ -14,7 +14,7 @@ import (
 
 const profileAgeMax = time.Second
 
-// findKeys looks where the C++ library does (client/aws_profile.h). The SDK's package config would also ask AWS's
+// findKeys looks where the C++ library does (client/connection/aws_profile.h). The SDK's package config would also ask AWS's
 // services and the metadata address for keys, which no cluster knows.
 func findKeys() (aws.CredentialsProvider, error) {
 	if id := os.Getenv("AWS_ACCESS_KEY_ID"); id != "" {

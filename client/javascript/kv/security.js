@@ -1,4 +1,4 @@
-// The certificates and the keys for a secured cluster. Keys are found as in C++ (client/aws_profile.h).
+// The certificates and the keys for a secured cluster. Keys are found as in C++ (client/connection/aws_profile.h).
 const builtins = require("../builtins.js");
 const { UnavailableError, ValidationError } = require("./errors.js");
 

@@ -1,4 +1,4 @@
-// The Locks page, which shows holders and waiters. client/key_value/lock_records.h has their format.
+// The Locks page, which shows holders and waiters. client/key_value/locks/lock_records.h has their format.
 
 import { describeTable, dynamodb, hasType, serverTimeMs } from "./api.js";
 import { badge, element, fill, find, formatTime, note, table } from "./dom.js";

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "client/serving/activity/activity.h"
 #include "common/metrics/counters.h"
 #include "common/net/socket_acceptor.h"
 #include "gateway/redis/execution/job_router.h"
@@ -19,7 +20,6 @@
 #include "gateway/redis/server/login.h"
 #include "gateway/redis/server/slow_log.h"
 #include "gateway/workers/buffer_limits.h"
-#include "serving/activity/activity.h"
 
 namespace ringleader::redis {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "client/protocol/unchecked.h"
+#include "client/serving/activity/activity.h"
 #include "common/base/check.h"
 #include "node/execution/evaluate.h"
-#include "serving/activity/activity.h"
 
 namespace ringleader {
 namespace {

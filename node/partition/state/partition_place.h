@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "absl/types/span.h"
+#include "client/serving/data_server.h"
 #include "node/background/background_work.h"
 #include "node/lease/cache_sessions.h"
 #include "node/lease/lease_gate.h"
@@ -17,7 +18,6 @@
 #include "node/partition/state/sessions.h"
 #include "node/storage/store.h"
 #include "replication/replica/replica.h"
-#include "serving/data_server.h"
 
 namespace ringleader::serving {
 class Activity;

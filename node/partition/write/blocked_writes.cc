@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/serving/activity/activity.h"
 #include "common/probes/rare_branches.h"
-#include "serving/activity/activity.h"
 
 namespace ringleader {
 namespace {

@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
-#include "tests/simulation/cluster/cluster_passing_table.h"
-#include "tests/simulation/cluster/cluster_workload.h"
 #include "tests/simulation/cluster/cluster_world.h"
+#include "tests/simulation/cluster/workloads/cluster_passing_table.h"
+#include "tests/simulation/cluster/workloads/cluster_workload.h"
 #include "tests/simulation/run/run_draws.h"
 
 namespace ringleader::simulation {

@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "node/partition/state/effects.h"
-#include "tests/simulation/cluster/cluster_rows.h"
+#include "tests/simulation/cluster/workloads/cluster_rows.h"
 
 namespace ringleader::simulation {
 

@@ -18,9 +18,9 @@
 #include <vector>
 
 #include "common/net/unary_client.h"
-#include "tests/simulation/cluster/cluster_exports.h"
 #include "tests/simulation/cluster/cluster_job_faults.h"
-#include "tests/simulation/cluster/cluster_ledger.h"
+#include "tests/simulation/cluster/workloads/cluster_exports.h"
+#include "tests/simulation/cluster/workloads/cluster_ledger.h"
 
 namespace ringleader::simulation {
 

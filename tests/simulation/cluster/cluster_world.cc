@@ -6,14 +6,14 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/admin.h"
+#include "client/calls/admin.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "coordinator/placement/balancer.h"
 #include "node/service/data_service.h"
-#include "tests/simulation/cluster/cluster_counts.h"
 #include "tests/simulation/cluster/cluster_pressure.h"
+#include "tests/simulation/cluster/workloads/cluster_counts.h"
 
 namespace ringleader::simulation {
 namespace {

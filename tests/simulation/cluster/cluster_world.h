@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/connection.h"
+#include "client/connection/connection.h"
 #include "common/base/check.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/job_host.h"

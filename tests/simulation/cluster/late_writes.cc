@@ -3,7 +3,7 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "client/key_value/key_value_runtime.h"
 #include "common/base/status.h"
 #include "common/net/coordinator_calls.h"

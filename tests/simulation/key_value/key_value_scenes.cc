@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/key_value/lock_records.h"
+#include "client/key_value/locks/lock_records.h"
 #include "ringleader/bucket.h"
 #include "ringleader/lock.h"
 

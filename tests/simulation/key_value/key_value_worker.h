@@ -12,7 +12,7 @@
 #include <optional>
 #include <stop_token>
 
-#include "client/connection.h"
+#include "client/connection/connection.h"
 #include "ringleader/bucket.h"
 #include "ringleader/lock.h"
 #include "tests/simulation/key_value/key_value_history.h"

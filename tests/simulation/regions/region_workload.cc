@@ -5,10 +5,10 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "common/base/status.h"
 #include "model/item_codec.h"
-#include "tests/simulation/cluster/cluster_pages.h"
+#include "tests/simulation/cluster/workloads/cluster_pages.h"
 
 namespace ringleader::simulation {
 namespace {

@@ -1,5 +1,5 @@
 // Protects the benchmarks from figures that are better than the store was.
-#include "tests/bench/load.h"
+#include "tests/bench/programs/load.h"
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 #include "client/routing/map_watcher.h"
 #include "client/routing/router.h"
 #include "common/base/check.h"

@@ -1,5 +1,5 @@
 // The serving end of a stream, as a channel sees it.
-#include "serving/data_server.h"
+#include "client/serving/data_server.h"
 
 #include <gtest/gtest.h>
 

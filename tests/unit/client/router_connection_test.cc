@@ -3,9 +3,9 @@
 
 #include <future>
 
+#include "client/serving/data_server.h"
 #include "common/net/function_listener.h"
 #include "common/net/grpc_network.h"
-#include "serving/data_server.h"
 #include "tests/unit/client/router_world.h"
 
 namespace ringleader::client {

@@ -5,8 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/client_request.h"
-#include "client/connection.h"
+#include "client/calls/client_request.h"
+#include "client/connection/connection.h"
 #include "tests/unit/client/router_world.h"
 
 namespace ringleader::client {

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/admin.h"
-#include "client/client_request.h"
+#include "client/calls/admin.h"
+#include "client/calls/client_request.h"
 #include "client/routing/map_watcher.h"
 #include "client/routing/router.h"
 #include "model/codec/key_codec.h"

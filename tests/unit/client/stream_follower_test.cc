@@ -1,10 +1,10 @@
 // Protects the rules that all readers of a stream share: no record is skipped without a report.
-#include "client/routing/stream_follower.h"
+#include "client/routing/reads/stream_follower.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/routing/shards.h"
+#include "client/routing/reads/shards.h"
 
 namespace ringleader::client {
 namespace {

@@ -1,5 +1,5 @@
 // Pins the text of a stream position, which applications store.
-#include "client/stream_position.h"
+#include "client/connection/stream_position.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/table_messages.h"
+#include "client/calls/table_messages.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -3,9 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_join.h"
+#include "client/serving/activity/activity.h"
 #include "common/base/logging.h"
 #include "common/net/coordinator_calls.h"
-#include "serving/activity/activity.h"
 #include "tests/unit/cluster/things_table.h"
 
 namespace ringleader::simulation {

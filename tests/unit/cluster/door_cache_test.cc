@@ -7,10 +7,10 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "client/serving/data_server.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "model/item_codec.h"
-#include "serving/data_server.h"
 #include "tests/simulation/cluster/cluster_world.h"
 #include "tests/unit/cluster/things_table.h"
 

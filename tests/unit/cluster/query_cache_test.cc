@@ -7,7 +7,7 @@
 #include "common/base/logging.h"
 #include "model/codec/collection_key.h"
 #include "ringleader/prometheus.h"
-#include "tests/simulation/cluster/cluster_pages.h"
+#include "tests/simulation/cluster/workloads/cluster_pages.h"
 #include "tests/unit/cluster/things_table.h"
 
 namespace ringleader::simulation {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "common/base/logging.h"
-#include "tests/simulation/cluster/cluster_triggers.h"
 #include "tests/simulation/cluster/native_requests.h"
+#include "tests/simulation/cluster/workloads/cluster_triggers.h"
 #include "tests/unit/cluster/things_table.h"
 
 namespace ringleader::simulation {

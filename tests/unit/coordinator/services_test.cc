@@ -7,9 +7,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/admin.h"
+#include "client/calls/admin.h"
+#include "client/serving/data_server.h"
 #include "model/item_codec.h"
-#include "serving/data_server.h"
 #include "tests/unit/coordinator/coordinator_world.h"
 #include "tests/unit/coordinator/service_callers.h"
 

@@ -1,4 +1,4 @@
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # LevelDB is not instrumented: the thread sanitizer would report what it can't see.
 ringleader_test(unit_node LABELS core
   SOURCES ${sources}

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "tests/unit/node/cache_holder.h"
+#include "tests/unit/node/cache/cache_holder.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {

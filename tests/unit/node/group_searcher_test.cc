@@ -9,7 +9,7 @@
 #include "model/item_codec.h"
 #include "model/vector.h"
 #include "node/storage/records.h"
-#include "tests/unit/node/store_fixture.h"
+#include "tests/unit/node/storage/store_fixture.h"
 
 namespace ringleader {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/unit/node/store_fixture.h"
+#include "tests/unit/node/storage/store_fixture.h"
 
 namespace ringleader {
 namespace {

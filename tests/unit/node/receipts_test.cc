@@ -9,7 +9,7 @@
 #include "node/partition/state/effects.h"
 #include "node/partition/state/kept_items.h"
 #include "node/partition/state/receipts/call_receipts.h"
-#include "tests/unit/node/store_fixture.h"
+#include "tests/unit/node/storage/store_fixture.h"
 
 namespace ringleader {
 namespace {

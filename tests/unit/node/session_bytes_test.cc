@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "node/partition/state/sessions.h"
-#include "tests/unit/node/store_fixture.h"
+#include "tests/unit/node/storage/store_fixture.h"
 
 namespace ringleader {
 namespace {

@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
-#include "client/table_messages.h"
+#include "client/calls/table_messages.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "dynamodb/request/inputs.h"

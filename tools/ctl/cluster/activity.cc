@@ -8,7 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "common/base/status.h"
 #include "ctl/cluster/inspect.h"
 #include "ctl/frame/context.h"

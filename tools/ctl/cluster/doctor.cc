@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "common/base/status.h"
 #include "common/env/file_system.h"
 #include "ctl/cluster/findings.h"

@@ -1,7 +1,7 @@
 #include "ctl/cluster/inspect.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "common/base/status.h"
 #include "common/net/coordinator_calls.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "client/connection.h"
+#include "client/connection/connection.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 
 namespace ringleader::ctl {

@@ -15,8 +15,8 @@
 #include <map>
 #include <string>
 
-#include "client/connection.h"
-#include "client/key_value/lock_records.h"
+#include "client/connection/connection.h"
+#include "client/key_value/locks/lock_records.h"
 
 namespace ringleader::ctl {
 

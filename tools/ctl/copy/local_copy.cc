@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/calls/table_messages.h"
 #include "client/protocol/table_description.h"
-#include "client/table_messages.h"
 #include "common/base/status.h"
 #include "ctl/apply/apply.h"
 #include "ctl/frame/interruption.h"

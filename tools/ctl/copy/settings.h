@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "client/connection.h"
+#include "client/connection/connection.h"
 #include "ctl/apply/table_plan.h"
 #include "ctl/copy/source.h"
 

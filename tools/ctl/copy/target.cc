@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/await.h"
+#include "client/calls/await.h"
 #include "common/base/status.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/transfer/patience.h"

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "client/connection.h"
+#include "client/connection/connection.h"
 
 namespace ringleader::ctl {
 

@@ -12,7 +12,7 @@
 
 #include "CLI/CLI.hpp"
 #include "absl/status/statusor.h"
-#include "client/connection.h"
+#include "client/connection/connection.h"
 
 namespace ringleader::ctl {
 

@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "client/connection.h"
+#include "client/connection/connection.h"
 
 namespace ringleader::ctl {
 

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "client/aws_profile.h"
+#include "client/connection/aws_profile.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
 #include "common/net/tls/tls_identity.h"

@@ -2,7 +2,7 @@
 
 #include <iostream>
 
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "common/base/status.h"
 #include "ctl/frame/interruption.h"
 #include "ctl/key_value/value_output.h"

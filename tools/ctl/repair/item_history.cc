@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/errors.h"
-#include "client/routing/shards.h"
-#include "client/routing/stream_follower.h"
+#include "client/calls/errors.h"
+#include "client/routing/reads/shards.h"
+#include "client/routing/reads/stream_follower.h"
 #include "common/base/status.h"
 #include "ctl/frame/progress_bar.h"
 #include "model/codec/key_codec.h"

@@ -3,7 +3,7 @@
 #include <iterator>
 #include <utility>
 
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "common/base/status.h"
 #include "ctl/frame/progress_bar.h"
 #include "ctl/transfer/patience.h"

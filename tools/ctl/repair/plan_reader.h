@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "client/connection.h"
+#include "client/connection/connection.h"
 #include "model/partiql/plan.h"
 
 namespace ringleader::ctl {

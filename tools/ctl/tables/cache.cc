@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 #include "common/base/status.h"
 #include "common/net/credential_keys.h"
 #include "common/process/server_name.h"

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/errors.h"
+#include "client/calls/errors.h"
 #include "client/protocol/table_description.h"
-#include "client/routing/paged_scan.h"
+#include "client/routing/reads/paged_scan.h"
 #include "common/base/status.h"
 #include "ctl/frame/interruption.h"
 #include "ctl/frame/item_text.h"

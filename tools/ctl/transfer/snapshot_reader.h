@@ -10,7 +10,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "client/await.h"
+#include "client/calls/await.h"
 #include "common/env/executor.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 

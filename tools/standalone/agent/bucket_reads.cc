@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "client/client_request.h"
+#include "client/calls/client_request.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/open_table.h"

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "client/connection.h"
+#include "client/connection/connection.h"
 #include "client/key_value/opened_table.h"
 #include "standalone/agent/ticketed_path.h"
 

@@ -5,7 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "access/verdict_class.h"
-#include "client/credentialed_network.h"
+#include "client/connection/credentialed_network.h"
 #include "common/crypto/digest.h"
 #include "common/net/credential_keys.h"
 #include "common/net/grpc_network.h"

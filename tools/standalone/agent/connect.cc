@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/read_reports.h"
+#include "client/connection/read_reports.h"
 #include "client/routing/map_watcher.h"
 #include "common/base/status.h"
 #include "common/env/turn.h"

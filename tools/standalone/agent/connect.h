@@ -5,8 +5,8 @@
 #include <functional>
 #include <memory>
 
-#include "client/connection.h"
-#include "serving/board_writer.h"
+#include "client/connection/connection.h"
+#include "client/serving/board_writer.h"
 
 namespace ringleader::agent {
 

@@ -13,9 +13,9 @@
 #include <string>
 #include <vector>
 
-#include "client/connection.h"
+#include "client/connection/connection.h"
+#include "client/serving/board_writer.h"
 #include "gateway/dynamodb/backend.h"
-#include "serving/board_writer.h"
 #include "standalone/agent/bucket_reads.h"
 #include "standalone/agent/reply.h"
 

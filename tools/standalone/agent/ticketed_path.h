@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/connection.h"
+#include "client/connection/connection.h"
+#include "client/serving/board_writer.h"
 #include "gateway/workers/data_path.h"
-#include "serving/board_writer.h"
 
 namespace ringleader::agent {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "serving/board_writer.h"
+#include "client/serving/board_writer.h"
 #include "standalone/agent/reply.h"
 
 namespace ringleader::agent {

@@ -1,4 +1,4 @@
-"""Finds an access key where the C++ library looks for it (client/aws_profile.h)."""
+"""Finds an access key where the C++ library looks for it (client/connection/aws_profile.h)."""
 
 import configparser
 import contextlib

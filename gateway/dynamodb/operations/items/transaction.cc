@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/serving/activity/table_metrics.h"
 #include "common/base/status.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/request/arn.h"
@@ -14,7 +15,6 @@
 #include "gateway/dynamodb/operations/items/capacity.h"
 #include "model/error_cause.h"
 #include "model/item_codec.h"
-#include "serving/activity/table_metrics.h"
 
 namespace ringleader::dynamodb {
 namespace {

@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "client/board/reader.h"
+#include "client/serving/board_writer.h"
 #include "common/base/coding.h"
-#include "serving/board_writer.h"
 
 namespace ringleader::board {
 namespace {
