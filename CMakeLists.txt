@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(ringleader VERSION 0.13.0 LANGUAGES CXX)
+project(ringleader VERSION 0.14.0 LANGUAGES CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 if(PROJECT_IS_TOP_LEVEL)

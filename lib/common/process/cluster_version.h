@@ -15,8 +15,8 @@ namespace ringleader {
 inline constexpr uint32_t kClusterVersionFirst = 1;
 // The version of the last release. Older data is raised to it when it opens
 // (coordinator/control/opening.h).
-inline constexpr uint32_t kClusterVersionOldest = 12;
-inline constexpr uint32_t kClusterVersionNewest = 13;
+inline constexpr uint32_t kClusterVersionOldest = 13;
+inline constexpr uint32_t kClusterVersionNewest = 14;
 
 // Both included.
 struct VersionRange {
