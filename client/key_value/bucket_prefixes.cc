@@ -84,15 +84,14 @@ struct CollectedEntries {
   uint64_t bytes = 0;
 };
 
-// The first page of an ordered bucket may come from the cache. Servers of release 0.12 can only
-// scan a hashed bucket, and the result says so.
+// The first page of an ordered bucket may come from the cache.
 Future<absl::StatusOr<BucketEntries>> CollectEntries(Client* client, OpenedTable bucket,
                                                      std::string prefix, const Clock& clock) {
   if (!bucket.is_ordered()) {
     auto scan = ScanOneState(bucket, prefix, {}, [](uint64_t, Duration) { return false; });
     absl::StatusOr<ScannedPart> scanned = co_await scan;
-    if (scanned.ok()) co_return BucketEntries{std::move(scanned->values), true, {}};
-    if (!absl::IsUnimplemented(scanned.status())) co_return scanned.status();
+    if (!scanned.ok()) co_return scanned.status();
+    co_return BucketEntries{std::move(scanned->values), true, {}};
   }
   const std::shared_ptr<PageCursor> cursor =
       CursorOf(*client, bucket, ReadOfPrefix(bucket, prefix));
@@ -101,7 +100,7 @@ Future<absl::StatusOr<BucketEntries>> CollectEntries(Client* client, OpenedTable
     auto next = cursor->NextAsync();
     PageCursor::Page page = co_await next;
     if (!page.ok()) co_return InBucket(bucket, page.status());
-    if (bucket.is_ordered() && cursor->has_more()) {
+    if (cursor->has_more()) {
       auto whole = ReadWholePrefix(bucket, prefix, CheckEntriesBytes);
       co_return co_await whole;
     }
@@ -110,7 +109,7 @@ Future<absl::StatusOr<BucketEntries>> CollectEntries(Client* client, OpenedTable
       if (!added.ok()) co_return InBucket(bucket, added);
     }
   }
-  co_return BucketEntries{std::move(collected.values), bucket.is_ordered(), {}};
+  co_return BucketEntries{std::move(collected.values), true, {}};
 }
 
 // The first page has a position. After the last one, the keys that were written since that position

@@ -58,7 +58,7 @@ Future<absl::StatusOr<ScannedPart>> ScanOneState(
     absl::StatusOr<PrefixPage> page = co_await reading;
     if (!page.ok()) co_return InBucket(bucket, page.status());
     if (!page->stamps.has_value())
-      co_return absl::UnimplementedError("a server of release 0.12 has scanned the bucket");
+      co_return absl::InternalError("a page of the scan has no stamps");
     for (auto& [key, value] : page->entries) {
       bytes += key.size() + value.size() + kBesideEntryBytes;
       part.values.emplace(std::move(key), std::move(value));

@@ -43,7 +43,6 @@ struct ScannedPart {
 //   kThrottled        Several attempts have met writes. No entries were returned, so try again.
 //   kConditionFailed  The prefix has changed, and an earlier part has returned entries.
 //   kValidation       The entries exceed the limit of CheckEntriesBytes.
-//   UNIMPLEMENTED     A server of release 0.12 has returned no stamps.
 Future<absl::StatusOr<ScannedPart>> ScanOneState(
     OpenedTable bucket, std::string prefix, ScanProgress progress,
     std::function<bool(uint64_t bytes, Duration elapsed)> is_enough);

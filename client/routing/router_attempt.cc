@@ -12,7 +12,6 @@
 #include "client/routing/request_key.h"
 #include "client/routing/router.h"
 #include "client/routing/router_operation.h"
-#include "client/routing/unchanged_writes.h"
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
@@ -76,7 +75,6 @@ void Router::Attempt(Operation& operation) {
                                    : operation.callers.HasAnyLeft()))
     return GiveUp(operation, "the caller has left");
   if (!map_.routable()) return WaitForMap(operation, "no coordinator has sent the cluster map yet");
-  AdaptUnchangedWrite(map_.cluster_version(), operation.request, operation.done);
   if (!Resolve(operation)) return;
   if (operation.request.has_transact_get() && ReadAcrossPartitions(operation)) return;
   if (operation.request.has_search() && SearchAcrossPartitions(operation)) return;

@@ -168,7 +168,7 @@ DataDoor::~DataDoor() {
 void DataDoor::ApplyMap(coordinator::v1::MapUpdate update, const std::function<void()>& on_misfit) {
   activity_->ApplyMap(update);
   relay_->ApplyMap(update);
-  key_value_->NoteMap(update.time_us(), update.cluster_version());
+  key_value_->NoteTime(update.time_us());
   const auto shared = std::make_shared<const coordinator::v1::MapUpdate>(std::move(update));
   for (size_t number = workers_.size(); number-- > 0;)
     workers_[number]->ApplyMap(shared, on_misfit);

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/serving/parse_request.h"
 #include "common/base/crc32c.h"
-#include "common/process/features.h"
 #include "gateway/key_value/methods.h"
 #include "gateway/key_value/shared_calls.h"
 #include "google/protobuf/io/coded_stream.h"
@@ -266,14 +265,7 @@ absl::StatusOr<std::unique_ptr<CallHandler>> KeyValueService::Accept(const Incom
                                    incoming.timeout);
 }
 
-void KeyValueService::NoteMap(int64_t time_us, uint32_t cluster_version) {
-  constexpr Duration kTokenLife = std::chrono::minutes(10);
-  KeyValueState& state = *parts_.state;
-  if (!HasFeature(cluster_version, feature::kUnchangedWrites)) {
-    if (cluster_version != 0) state.has_used_tokens = true;
-  } else if (state.tokens_until.load() == Duration::zero()) {
-    state.tokens_until = parts_.clock.Now().boot + kTokenLife;
-  }
+void KeyValueService::NoteTime(int64_t time_us) {
   for (const auto& shard : shards_) shard->runtime().NoteTime(time_us);
 }
 

@@ -42,10 +42,8 @@ struct KeyValueState {
   std::atomic<uint64_t> locks_lost = 0;
   std::atomic<uint64_t> locks_taken_over = 0;
   std::atomic<bool> is_refusing = false;
-  // Before cluster version 13, a commit is recognized by a request token. A retry looks for one
-  // until this time of the boot clock. So does a first attempt, if this server has seen the raise.
-  std::atomic<Duration> tokens_until{};
-  std::atomic<bool> has_used_tokens = false;
+};
+std::atomic<bool> has_used_tokens = false;
 };
 
 // The references outlive the service.
@@ -69,8 +67,8 @@ class KeyValueService : public Service {
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
-  // Takes the time and the cluster version of each map update, from one thread.
-  void NoteMap(int64_t time_us, uint32_t cluster_version);
+  // Takes the time of each map update, from one thread.
+  void NoteTime(int64_t time_us);
   // Refuses further calls and ends the streams, so that their clients go elsewhere.
   void Refuse();
   // Returns whether every unary call has ended.

@@ -20,7 +20,6 @@
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/stamped_scan.h"
-#include "common/process/features.h"
 #include "gateway/key_value/methods.h"
 #include "gateway/workers/buffer_limits.h"
 #include "model/token.h"
@@ -33,9 +32,8 @@ using ListedState = std::shared_ptr<const ListedStates::State>;
 constexpr uint64_t kListedPageBytes = 1 << 20;
 constexpr uint64_t kBesideListedEntryBytes = 16;
 constexpr Duration kListedStateLife = std::chrono::seconds(60);
-// It follows the last key, so that a server of release 0.12 continues after that key too.
 constexpr absl::string_view kListedStateMark = "\x01state:";
-// It begins the token of a hashed bucket. The token of release 0.12 is only a key.
+// It begins the token of a hashed bucket.
 constexpr absl::string_view kScanMark = "\x01scan:";
 // The packages give up an attempt after 3 s.
 constexpr Duration kScannedPageTime = std::chrono::seconds(1);
@@ -173,9 +171,7 @@ void ContinueScan(const CallPointer& call, const OpenedTable& bucket, const std:
 
 void ListInBucket(const CallPointer& call, const kv::v1::ListRequest& request,
                   const OpenedTable& bucket) {
-  if (!bucket.is_ordered() && !request.keys_only() &&
-      (HasFeature(call->runtime().router().map().cluster_version(), feature::kScanStamps) ||
-       !request.page_token().empty())) {
+  if (!bucket.is_ordered() && !request.keys_only()) {
     if (std::optional<key_value::ScanProgress> scan = ScanOfToken(request.page_token()))
       return ContinueScan(call, bucket, request.prefix(), *std::move(scan));
   }

@@ -6,9 +6,7 @@
 #include "access/request_authorization.h"
 #include "client/calls/errors.h"
 #include "client/protocol/call_attempts.h"
-#include "client/routing/unchanged_writes.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 #include "model/large_items.h"
 #include "model/token.h"
 
@@ -120,62 +118,19 @@ std::string ServedCall::Identity() const {
   return caller.ok() ? (*caller)->identity().SerializeAsString() : "";
 }
 
-std::string ServedCall::Token() const {
-  return absl::StrCat("kv:", absl::Hex(id_.high), ":", absl::Hex(id_.low));
-}
-
-void ServedCall::NameWrite(data::v1::Request& write, client::ResponseCallback& done) {
-  const uint32_t version = shard_.path().cluster_version();
-  client::AdaptUnchangedWrite(version, write, done);
+void ServedCall::NameWrite(data::v1::Request& write) {
   const uint32_t earlier = writes_++;
   is_batch_ ? id_.Name(write, earlier) : id_.Name(write, 0, earlier);
   if (write.call().attempt() == kWritesPerAttempt && MUTANT("key-value-first-attempt-is-new"))
     write.mutable_call()->set_attempt(client::kCollidingFirstAttempt);
-  if (!write.has_transact_write() || HasFeature(version, feature::kUnchangedWrites)) return;
-  // Older nodes recognize a commit only by a token. The actions of two attempts differ in the time
-  // of day that they contain, so a mismatch shows that the earlier one has committed.
-  write.mutable_transact_write()->set_request_token(Token());
-  done = [reply = std::move(done)](data::v1::Response response) mutable {
-    if (response.error() == data::v1::ERROR_TOKEN_MISMATCH) response.Clear();
-    reply(std::move(response));
-  };
 }
 
 void ServedCall::Execute(data::v1::Request request, client::ResponseCallback done) {
   if (id_.attempt != 0 && serving::TableAccessOf(request) == serving::TableAccess::kWrite)
-    NameWrite(request, done);
-  std::optional<data::v1::Request> search = SearchForToken(request);
+    NameWrite(request);
   if (const absl::Status allowed = call_->Authorize(request); !allowed.ok())
     return done(access::RefusalResponse(0, allowed));
-  if (!search.has_value()) return shard_.Execute(*call_, std::move(request), std::move(done));
-  shard_.Execute(*call_, *std::move(search),
-                 [self = shared_from_this(), write = std::move(request),
-                  reply = std::move(done)](data::v1::Response found) mutable {
-                   if (found.error() == data::v1::ERROR_TRANSACTION_CANCELED)
-                     return self->shard_.Execute(*self->call_, std::move(write), std::move(reply));
-                   if (found.error() == data::v1::ERROR_TOKEN_MISMATCH) found.Clear();
-                   reply(std::move(found));
-                 });
-}
-
-// An attempt from before the raise has left only its token. The search is the same transaction with
-// a version that no item has, so it is canceled unless the token has a receipt.
-std::optional<data::v1::Request> ServedCall::SearchForToken(const data::v1::Request& write) const {
-  const bool had_token = write.has_call() && (write.has_unchanged() || write.has_transact_write());
-  if (!had_token || !write.transact_write().request_token().empty()) return std::nullopt;
-  if (runtime().clock().Now().boot >= state_->tokens_until.load() ||
-      (id_.attempt == kWritesPerAttempt && !state_->has_used_tokens))
-    return std::nullopt;
-  data::v1::Request search = write;
-  search.clear_call();
-  client::ResponseCallback unused;
-  client::AdaptUnchangedWrite(feature::kUnchangedWrites.version - 1, search, unused);
-  data::v1::TransactWrite& transaction = *search.mutable_transact_write();
-  if (transaction.actions().empty()) return std::nullopt;
-  transaction.set_request_token(Token());
-  transaction.mutable_actions(0)->mutable_unchanged()->set_item_version(UINT64_MAX);
-  if (!call_->Authorize(search).ok()) return std::nullopt;
-  return search;
+  shard_.Execute(*call_, std::move(request), std::move(done));
 }
 
 key_value::OpenedTable ServedCall::Table(absl::string_view name) {

@@ -9,7 +9,6 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -96,9 +95,7 @@ class ServedCall final : public client::BucketSender,
  private:
   absl::Status CheckMayBegin(uint64_t request_bytes);
   void SetId(absl::string_view identity, uint32_t attempt, bool is_batch);
-  std::string Token() const;
-  std::optional<data::v1::Request> SearchForToken(const data::v1::Request& write) const;
-  void NameWrite(data::v1::Request& write, client::ResponseCallback& done);
+  void NameWrite(data::v1::Request& write);
   absl::Status AuthorizeSharedRead(const data::v1::Request& read, bool reveals);
   absl::StatusOr<access::AuditEvent> AuthorizeCreation(const std::string& table,
                                                        bool sets_expiry) const;

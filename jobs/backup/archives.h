@@ -25,7 +25,7 @@ absl::StatusOr<coordinator::v1::Table> KeepOldImages(const JobContext& context,
 // Returns true if the archive has only the first old image of each item. That serves the snapshots
 // that are being read, and no new one.
 bool KeepsFirstImages(const coordinator::v1::Table& table);
-// Makes that true if only such snapshots need the archive. It needs feature::kFirstImages.
+// Makes that true if only such snapshots need the archive.
 absl::Status ThinArchive(const JobContext& context, const coordinator::v1::Table& table);
 // Returns false for other tables, such as those of scripts and messages.
 bool IsRedisDatabase(const std::string& table);

@@ -7,7 +7,6 @@
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "jobs/backup/archives.h"
 #include "jobs/snapshot/page_merger.h"
 
@@ -116,7 +115,7 @@ absl::StatusOr<Duration> SnapshotJob::Step() {
   if (!record().has_held()) RETURN_IF_ERROR(HoldTables());
   ASSIGN_OR_RETURN(const ClusterView view, ViewOfSnapshot(context_, info()));
   if (const std::string why = FindCrowdedDisk(view); !why.empty()) return End(why);
-  if (HasFeature(view.cluster_version, feature::kFirstImages)) RETURN_IF_ERROR(ThinArchives(view));
+  RETURN_IF_ERROR(ThinArchives(view));
   return kSnapshotCheckPause;
 }
 

@@ -101,7 +101,7 @@ struct LockState {
   bool is_broken = false;             // the next holder must still wait for the old term
   std::chrono::milliseconds term{0};  // of the latest holder
   std::string value;                  // likewise
-  std::vector<LockClient> waiters;    // in their order; those before release 0.11 are missing
+  std::vector<LockClient> waiters;    // in their order
 };
 
 struct LockBreakOptions {

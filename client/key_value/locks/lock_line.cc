@@ -16,15 +16,13 @@ constexpr uint64_t kSearchedPlacesMax = 192;
 
 absl::Status StatusOfWrite(const OpenedTable::Written& written) { return written.status(); }
 
-absl::StatusOr<LockLine::View> ViewOfLine(uint64_t first, uint64_t count,
+absl::StatusOr<LockLine::View> ViewOfLine(uint64_t first,
                                           const std::vector<data::v1::Response>& responses) {
   LockLine::View view;
   for (size_t i = 0; i < responses.size(); ++i) {
     ASSIGN_OR_RETURN(ReadResult read, client::ReadResultOf(responses[i]));
     if (i == 0) {
       if (auto line = FromItem<LineRecord>(read.item); line.ok()) view.line = *line;
-    } else if (i > count) {
-      view.shared_queue = std::move(read.item);
     } else if (auto place = FromItem<PlaceRecord>(read.item);
                place.ok() && place->ticket == first + i - 1) {
       view.places.push_back(*std::move(place));
@@ -38,8 +36,7 @@ absl::StatusOr<LockLine::View> ViewOfLine(uint64_t first, uint64_t count,
 LockLine::LockLine(Runtime& runtime, OpenedTable table, absl::string_view name)
     : runtime_(runtime.shared_from_this()), table_(std::move(table)), name_(name) {}
 
-Future<absl::StatusOr<LockLine::View>> LockLine::Read(uint64_t first, uint64_t count,
-                                                      bool wants_shared_queue) const {
+Future<absl::StatusOr<LockLine::View>> LockLine::Read(uint64_t first, uint64_t count) const {
   std::vector<Future<data::v1::Response>> gets;
   const auto add = [&](const Attributes& key) {
     data::v1::Request get = client::GetRequest(table_.name(), *key.item(), {});
@@ -48,11 +45,9 @@ Future<absl::StatusOr<LockLine::View>> LockLine::Read(uint64_t first, uint64_t c
   };
   add(LockLineKey(name_));
   for (uint64_t i = 0; i < count; ++i) add(LockPlaceKey(name_, first + i));
-  if (wants_shared_queue) add(LockQueueKey(name_));
-  return WhenAll(std::move(gets))
-      .Then([first, count](const std::vector<data::v1::Response>& responses) {
-        return ViewOfLine(first, count, responses);
-      });
+  return WhenAll(std::move(gets)).Then([first](const std::vector<data::v1::Response>& responses) {
+    return ViewOfLine(first, responses);
+  });
 }
 
 Future<absl::StatusOr<LineRecord>> LockLine::IssueTicket() const {
@@ -160,7 +155,7 @@ Future<absl::Status> LockLine::FindSuccessor(LockLine line, uint64_t ticket,
   const uint64_t gone = ticket;
   uint64_t passed = ticket;  // the tickets from this one up to `ticket` have just lost their turn
   for (uint64_t width = kSearchedPlacesMin;;) {
-    auto reading = line.Read(passed, ticket - passed + width, /*wants_shared_queue=*/false);
+    auto reading = line.Read(passed, ticket - passed + width);
     const absl::StatusOr<View> view = co_await reading;
     if (!view.ok()) co_return view.status();
     const LineRecord now = view->line.value_or(LineRecord());

@@ -24,15 +24,13 @@ class LockLine {
   struct View {
     std::optional<LineRecord> line;
     std::vector<PlaceRecord> places;  // by ticket; a ticket that has been given up has none
-    Item shared_queue;
   };
 
   LockLine(Runtime& runtime, OpenedTable table, absl::string_view name);
 
-  // Reads the line, the places of `count` tickets from `first` on, and the shared queue if that is
-  // wanted. The items may be from different moments. No read takes a lease, which would delay the
-  // next write.
-  Future<absl::StatusOr<View>> Read(uint64_t first, uint64_t count, bool wants_shared_queue) const;
+  // Reads the line, and the places of `count` tickets from `first` on. The items may be from
+  // different moments. No read takes a lease, which would delay the next write.
+  Future<absl::StatusOr<View>> Read(uint64_t first, uint64_t count) const;
 
   // Returns the line, whose last ticket is the new one. Its cutoff is left out.
   Future<absl::StatusOr<LineRecord>> IssueTicket() const;

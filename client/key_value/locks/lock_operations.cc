@@ -38,32 +38,21 @@ absl::StatusOr<LockState> StateOfLock(absl::string_view table, const Item& item)
   return lock;
 }
 
-LockClient ClientOfWaiter(const WaiterRecord& waiter) {
-  return {waiter.client, waiter.since_ms, waiter.renewed_ms};
-}
-
-// An older client stands before the first waiter of the line that has arrived after it.
 Future<absl::StatusOr<std::vector<LockClient>>> ReadWaiters(LockLine line) {
   std::vector<LockClient> waiters;
-  auto first_read = line.Read(0, 0, /*wants_shared_queue=*/true);
+  auto first_read = line.Read(0, 0);
   const absl::StatusOr<LockLine::View> view = co_await first_read;
   if (!view.ok()) co_return view.status();
   const LineRecord tickets = view->line.value_or(LineRecord());
   const uint64_t end = std::min(tickets.next_ticket, tickets.first_ticket + kLockPlaces);
   for (uint64_t first = tickets.first_ticket; first < end; first += kInspectedPlaces) {
-    auto read = line.Read(first, std::min(end - first, kInspectedPlaces), false);
+    auto read = line.Read(first, std::min(end - first, kInspectedPlaces));
     const absl::StatusOr<LockLine::View> part = co_await read;
     if (!part.ok()) co_return part.status();
     for (const PlaceRecord& place : part->places) {
       if (IsLive(place, tickets) && !IsOverdue(place.waiter, line.now_ms()))
-        waiters.push_back(ClientOfWaiter(place.waiter));
+        waiters.push_back({place.waiter.client, place.waiter.since_ms, place.waiter.renewed_ms});
     }
-  }
-  auto position = waiters.begin();
-  for (const QueuedWaiter& older : WaitersIn(view->shared_queue)) {
-    if (older.record.has_place.has_value()) continue;
-    while (position != waiters.end() && position->since_ms <= older.record.since_ms) ++position;
-    position = waiters.insert(position, ClientOfWaiter(older.record)) + 1;
   }
   co_return waiters;
 }
@@ -87,7 +76,7 @@ Future<absl::StatusOr<LockState>> InspectLock(Runtime* runtime, OpenedTable tabl
   co_return lock;
 }
 
-// The scan skips free locks and places, so a lock with a line or a queue is read separately.
+// The scan skips free locks and places, so a lock with a line is read separately.
 Future<absl::StatusOr<std::vector<LockState>>> CollectLocks(LockTable locks, std::string table,
                                                             ItemRange<Item> items) {
   std::map<std::string, std::optional<LockState>> found;  // empty: it may have waiters
@@ -98,8 +87,7 @@ Future<absl::StatusOr<std::vector<LockState>>> CollectLocks(LockTable locks, std
     for (const Item& item : *page) {
       const std::string key = Get<std::string>(item, "name").value_or("");
       absl::string_view name = key;
-      if (absl::ConsumePrefix(&name, kLockLinePrefix) ||
-          absl::ConsumePrefix(&name, kLockQueuePrefix)) {
+      if (absl::ConsumePrefix(&name, kLockLinePrefix)) {
         found[std::string(name)].reset();
         continue;
       }
@@ -127,16 +115,12 @@ Future<absl::StatusOr<std::vector<LockState>>> CollectLocks(LockTable locks, std
 bool IsUnusedLockItem(const Item& item, int64_t before_ms, const Clock& clock) {
   constexpr int64_t kLineUnusedAfterMs = 10'000;
   const std::string name = Get<std::string>(item, "name").value_or("");
-  if (absl::StartsWith(name, kLockBellPrefix)) return true;
+  if (absl::StartsWith(name, kLockBellPrefix) || absl::StartsWith(name, kLockQueuePrefix))
+    return true;
   if (absl::StartsWith(name, kLockLinePrefix))
     return Get<int64_t>(item, "renewed_ms").value_or(0) + kLineUnusedAfterMs <= before_ms;
   if (absl::StartsWith(name, kLockPlacePrefix))
     return IsOverdue(FromItem<PlaceRecord>(item).value_or(PlaceRecord()).waiter, before_ms);
-  if (absl::StartsWith(name, kLockQueuePrefix)) {
-    return std::ranges::all_of(WaitersIn(item), [before_ms](const QueuedWaiter& each) {
-      return IsOverdue(each.record, before_ms);
-    });
-  }
   const absl::StatusOr<LockRecord> lock = FromItem<LockRecord>(item);
   return lock.ok() && lock->renewed_ms <= before_ms &&
          (!IsHeld(*lock) || lock->renewed_ms + lock->term_ms < clock.WallMicros() / 1000 ||
@@ -229,15 +213,14 @@ absl::StatusOr<std::vector<LockState>> LockTable::List() const {
 Future<absl::StatusOr<std::vector<LockState>>> LockTable::ListAsync() const {
   return key_value::CollectLocks(
       *this, table_.name(),
-      table_.Scan("attribute_exists(holder) OR attribute_exists(next_ticket) OR "
-                  "attribute_exists(tickets)"));
+      table_.Scan("attribute_exists(holder) OR attribute_exists(next_ticket)"));
 }
 
 absl::Status LockTable::Break(absl::string_view name, const LockBreakOptions& options) const {
   return runtime_->Wait(BreakAsync(name, options));
 }
 
-// To every waiter, also of an older release, a broken lock looks like that of a dead holder.
+// To every waiter, a broken lock looks like that of a dead holder.
 Future<absl::Status> LockTable::BreakAsync(absl::string_view name,
                                            const LockBreakOptions& options) const {
   const bool frees = options.now || MUTANT("break-frees-at-once");

@@ -5,9 +5,7 @@
 
 #include "client/calls/client_request.h"
 #include "client/key_value/locks/lock_holding.h"
-#include "client/key_value/locks/shared_queue.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 
 namespace ringleader::key_value {
 namespace {
@@ -45,7 +43,7 @@ LockQueue::LockQueue(Runtime& runtime, OpenedTable table, absl::string_view name
 // A waiter that has reconnected must take over its place, or that would stay behind.
 void LockQueue::Look() {
   if (on_change_ == nullptr) return;
-  wants_read_ = reads_shared_queue_ = true;
+  wants_read_ = true;
   if (waiter_.ticket.has_value()) Join();
   Advance();
 }
@@ -71,7 +69,6 @@ void LockQueue::Tick() {
   tick_timer_ =
       runtime_->executor().PostAfter(kLinePeriod, [self = shared_from_this()] { self->Tick(); });
   wants_read_ = wants_beat_ = true;
-  reads_shared_queue_ |= IsFirst();
   Advance();
 }
 
@@ -89,22 +86,20 @@ bool LockQueue::IsInLine() const {
          waiter_.ticket < seen_->next_ticket;
 }
 
-bool LockQueue::IsDue(const std::optional<Renewal>& renewal) const {
-  return !renewal.has_value() ||
-         HolderElapsed(renewal->due_from, runtime_->clock().Now()) >= renewal->period;
+bool LockQueue::IsPlaceDue() const {
+  return !place_.has_value() ||
+         HolderElapsed(place_->due_from, runtime_->clock().Now()) >= place_->period;
 }
 
 void LockQueue::Read() {
-  const bool with_shared_queue = std::exchange(reads_shared_queue_, false);
-  line_.Read(0, 0, with_shared_queue)
-      .OnReady([self = shared_from_this(), sent = runtime_->clock().Now(),
-                with_shared_queue](const absl::StatusOr<LockLine::View>& view) {
-        if (view.ok() && self->on_change_) self->TakeView(*view, sent, with_shared_queue);
-        self->EndStep(view.status(), /*reads_again=*/false);
-      });
+  line_.Read(0, 0).OnReady([self = shared_from_this(), sent = runtime_->clock().Now()](
+                               const absl::StatusOr<LockLine::View>& view) {
+    if (view.ok() && self->on_change_) self->TakeView(*view, sent);
+    self->EndStep(view.status(), /*reads_again=*/false);
+  });
 }
 
-void LockQueue::TakeView(const LockLine::View& view, const Instant& sent, bool has_shared_queue) {
+void LockQueue::TakeView(const LockLine::View& view, const Instant& sent) {
   const Instant now = runtime_->clock().Now();
   // The first waiter could not write during an outage either, or may share this process's pause.
   const bool has_gap = !answered_.has_value() || HolderElapsed(*answered_, now) > 3 * kLinePeriod;
@@ -116,22 +111,12 @@ void LockQueue::TakeView(const LockLine::View& view, const Instant& sent, bool h
   answered_ = now;
   seen_ = view.line;
   is_informed_ = true;
-  if (has_shared_queue) {
-    const std::vector<QueuedWaiter> waiters = WaitersIn(view.shared_queue);
-    shared_waiters_ = waiters.size();
-    older_clients_ahead_ =
-        MUTANT("queue-ignores-older-clients") ? 0 : OlderClientsAhead(waiters, line_.now_ms());
-  }
   if (!has_joined_) {
-    ahead_ = (seen_ ? seen_->next_ticket - seen_->first_ticket : 0) + older_clients_ahead_;
+    ahead_ = seen_ ? seen_->next_ticket - seen_->first_ticket : 0;
   } else if (!place_.has_value() || !IsInLine()) {
     return;
-  } else if (!IsFirst()) {
-    ahead_ = *waiter_.ticket - seen_->first_ticket;
-  } else if (has_shared_queue) {
-    ahead_ = older_clients_ahead_;
   } else {
-    wants_read_ = reads_shared_queue_ = true;
+    ahead_ = *waiter_.ticket - seen_->first_ticket;
   }
   if (MUTANT("queue-is-ignored")) ahead_ = 0;
   WatchBell(has_joined_ && ahead_ > 0U);
@@ -147,14 +132,12 @@ bool LockQueue::StartWrite() {
     Readmit();
   } else if (beats) {
     Await(line_.Beat(*waiter_.ticket), /*reads_again=*/true);
-  } else if (IsDue(place_) || place_->beats < seen_->cutoff.value_or(0) ||
+  } else if (IsPlaceDue() || place_->beats < seen_->cutoff.value_or(0) ||
              (stalled_for_ >= kAnsweredStall && place_->beats != seen_->beats &&
               !MUTANT("queue-stall-is-unanswered"))) {
     WritePlace();
   } else if (stalled_for_ >= kFatalStall && !IsFirst() && !MUTANT("queue-keeps-dead")) {
     CutOff();
-  } else if (WantsSharedQueue() && IsDue(shared_record_)) {
-    RenewInSharedQueue();
   } else {
     return false;
   }
@@ -173,21 +156,17 @@ void LockQueue::IssueTicket() {
   });
 }
 
-WaiterRecord LockQueue::RecordFor(Duration period) const {
-  return {waiter_.client, since_ms_, line_.now_ms(),
-          static_cast<uint32_t>(period / std::chrono::milliseconds(1))};
-}
-
 // The turn may have passed a new place before it was written, so the line is read again.
 void LockQueue::WritePlace() {
   const std::chrono::seconds period(std::clamp(seen_->next_ticket - seen_->first_ticket,
                                                kPlacePeriodSecondsMin, kPlacePeriodSecondsMax));
   const Renewal renewal{runtime_->clock().Now(), period, seen_->beats};
-  line_.WritePlace({*waiter_.ticket, waiter_.id, claim_, renewal.beats, RecordFor(period)})
+  const WaiterRecord record{waiter_.client, since_ms_, line_.now_ms(),
+                            static_cast<uint32_t>(period / std::chrono::milliseconds(1))};
+  line_.WritePlace({*waiter_.ticket, waiter_.id, claim_, renewal.beats, record})
       .OnReady([self = shared_from_this(), renewal](const OpenedTable::Written& written) {
         const bool is_new = !self->place_.has_value();
         if (written.ok()) self->place_ = renewal;
-        self->reads_shared_queue_ |= is_new;
         self->EndStep(written.status(), /*reads_again=*/is_new);
       });
 }
@@ -218,20 +197,6 @@ void LockQueue::CutOff() {
   });
 }
 
-bool LockQueue::WantsSharedQueue() const {
-  if (shared_record_.has_value() || (IsFirst() && older_clients_ahead_ > 0)) return true;
-  return !HasFeature(runtime_->router().map().cluster_version(), feature::kLockLines) &&
-         shared_waiters_ < kSharedQueuePlaces;
-}
-
-// Each write logs the whole shared queue, so the period grows with it, as that of older clients.
-void LockQueue::RenewInSharedQueue() {
-  const Duration period = kLinePeriod + std::chrono::milliseconds(20 * shared_waiters_);
-  shared_record_ = Renewal{runtime_->clock().Now(), period};
-  reads_shared_queue_ = true;
-  Await(JoinSharedQueue(line_, waiter_.id, RecordFor(period + kLinePeriod)), /*reads_again=*/true);
-}
-
 void LockQueue::Await(LockLine::Written write, bool reads_again) {
   write.OnReady([self = shared_from_this(), reads_again](const OpenedTable::Written& written) {
     self->EndStep(written.status(), reads_again);
@@ -258,7 +223,6 @@ void LockQueue::EndStep(const absl::Status& status, bool reads_again) {
 void LockQueue::Depart() {
   if (!std::exchange(has_joined_, false)) return;
   const auto done = [keeps_open = std::move(keeps_open_)](const absl::Status&) {};
-  if (shared_record_.has_value()) LeaveSharedQueue(line_, waiter_.id).OnReady(done);
   if (!waiter_.ticket.has_value()) return;
   const auto pass_turn = [line = line_, ticket = *waiter_.ticket, claim = claim_, done] {
     line.PassTurn(ticket, claim).OnReady(done);

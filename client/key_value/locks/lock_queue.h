@@ -11,7 +11,7 @@
 // passed by mistake returns with its ticket.
 //
 // The queue plays no part in exclusion. A waiter that cannot use it, for lack of a permission or in
-// an outage, competes for the lock as if it were first. shared_queue.h covers older clients.
+// an outage, competes for the lock as if it were first.
 //
 // Threads: the connection's executor. One step is under way at a time.
 #ifndef RINGLEADER_CLIENT_KEY_VALUE_LOCKS_LOCK_QUEUE_H_
@@ -53,7 +53,7 @@ class LockQueue : public std::enable_shared_from_this<LockQueue> {
   const Waiter& waiter() const { return waiter_; }
 
  private:
-  // The latest write of the place or of the record in the shared queue.
+  // The latest write of the place.
   struct Renewal {
     Instant due_from;
     Duration period{0};
@@ -63,22 +63,19 @@ class LockQueue : public std::enable_shared_from_this<LockQueue> {
   void Advance();
   void Tick();
   void Read();
-  void TakeView(const LockLine::View& view, const Instant& sent, bool has_shared_queue);
+  void TakeView(const LockLine::View& view, const Instant& sent);
   bool StartWrite();
   void IssueTicket();
   void WritePlace();
   void Readmit();
   void CutOff();
-  bool WantsSharedQueue() const;
-  void RenewInSharedQueue();
   void Await(LockLine::Written write, bool reads_again);
   void EndStep(const absl::Status& status, bool reads_again);
   void Depart();
   void WatchBell(bool wanted);
   bool IsInLine() const;
+  bool IsPlaceDue() const;
   bool IsFirst() const { return IsInLine() && seen_->first_ticket == waiter_.ticket; }
-  bool IsDue(const std::optional<Renewal>& renewal) const;
-  WaiterRecord RecordFor(Duration period) const;
 
   const std::shared_ptr<Runtime> runtime_;
   const LockLine line_;
@@ -92,7 +89,6 @@ class LockQueue : public std::enable_shared_from_this<LockQueue> {
   bool is_busy_ = false;
   bool is_informed_ = false;  // `seen_` is recent enough to decide on a write
   bool wants_read_ = false;
-  bool reads_shared_queue_ = false;
   bool wants_beat_ = false;
   bool watches_bell_ = false;
   TimerId tick_timer_ = 0;
@@ -104,10 +100,6 @@ class LockQueue : public std::enable_shared_from_this<LockQueue> {
   Duration stalled_for_{0};
   std::optional<Renewal> place_;
   std::optional<size_t> ahead_;
-
-  std::optional<Renewal> shared_record_;
-  size_t shared_waiters_ = 0;
-  size_t older_clients_ahead_ = 0;
 };
 
 }  // namespace ringleader::key_value

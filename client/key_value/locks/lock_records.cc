@@ -1,11 +1,7 @@
 #include "client/key_value/locks/lock_records.h"
 
-#include <algorithm>
-
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "client/table/error_hints.h"
 
 namespace ringleader::key_value {
@@ -20,26 +16,8 @@ Attributes LockPlaceKey(absl::string_view name, uint64_t ticket) {
   return LockKey(absl::StrCat(kLockPlacePrefix, ticket % kLockPlaces, ":", name));
 }
 
-Attributes LockQueueKey(absl::string_view name) {
-  return LockKey(absl::StrCat(kLockQueuePrefix, name));
-}
-
 Attributes LockBellKey(uint64_t waiter) {
   return LockKey(absl::StrCat(kLockBellPrefix, waiter % kLockBells));
-}
-
-std::vector<QueuedWaiter> WaitersIn(const Item& queue) {
-  std::vector<QueuedWaiter> waiters;
-  for (const auto& [name, value] : queue) {
-    absl::string_view digits = name;
-    uint64_t id = 0;
-    if (!absl::ConsumePrefix(&digits, kTicketPrefix) || !absl::SimpleAtoi(digits, &id)) continue;
-    const absl::StatusOr<uint64_t> ticket = ValueCodec<uint64_t>::Decode(value);
-    absl::StatusOr<WaiterRecord> record = Get<WaiterRecord>(queue, absl::StrCat(kWaiterPrefix, id));
-    if (ticket.ok() && record.ok()) waiters.push_back({id, *ticket, *std::move(record)});
-  }
-  std::ranges::stable_sort(waiters, {}, &QueuedWaiter::ticket);
-  return waiters;
 }
 
 absl::Status CheckLockName(absl::string_view name) {

@@ -6,10 +6,7 @@
 //   NAME                        A lock, as a LockRecord. It alone decides who holds the lock.
 //   ringleader:line:NAME        The tickets of that lock's waiters, as a LineRecord.
 //   ringleader:place:SLOT:NAME  The PlaceRecord of the waiter with ticket % kLockPlaces == SLOT.
-//   ringleader:queue:NAME       The shared queue, which has the waiters of releases 0.11 and 0.12.
-//       tickets      N   the number of tickets that the queue has issued
-//       ticket:ID    N   the place of the waiter with this decimal id; the lowest is first
-//       waiter:ID    M   its WaiterRecord
+//   ringleader:queue:NAME       A leftover of releases 0.11 and 0.12, which Prune deletes.
 //   ringleader:bell:SLOT   A counter `rings`, which the waiters with id % kLockBells == SLOT watch.
 //                          All locks of the table share the bells, which say nothing about a lock.
 //
@@ -20,7 +17,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "absl/strings/string_view.h"
 #include "ringleader/attributes.h"
@@ -32,8 +28,6 @@ inline constexpr absl::string_view kLockQueuePrefix = "ringleader:queue:";
 inline constexpr absl::string_view kLockLinePrefix = "ringleader:line:";
 inline constexpr absl::string_view kLockPlacePrefix = "ringleader:place:";
 inline constexpr absl::string_view kLockBellPrefix = "ringleader:bell:";
-inline constexpr absl::string_view kTicketPrefix = "ticket:";
-inline constexpr absl::string_view kWaiterPrefix = "waiter:";
 inline constexpr uint64_t kLockBells = 1024;
 // This bounds the items that a user without the permission to delete leaves behind. A waiter whose
 // place a later ticket takes is passed, and then returns.
@@ -67,12 +61,8 @@ struct WaiterRecord {
   int64_t since_ms = 0;    // when it began to wait
   int64_t renewed_ms = 0;  // when it last rewrote this record
   uint32_t period_ms = 0;  // the time until it will do so again
-  // Only in the shared queue. A waiter of release 0.12 that is far behind rests, and has the period
-  // in which it notices a new head. A waiter of a later release also has a place.
-  std::optional<uint32_t> awake_period_ms = std::nullopt;
-  std::optional<bool> has_place = std::nullopt;
 };
-RINGLEADER_ITEM(WaiterRecord, client, since_ms, renewed_ms, period_ms, awake_period_ms, has_place);
+RINGLEADER_ITEM(WaiterRecord, client, since_ms, renewed_ms, period_ms);
 
 // Returns true if the waiter has missed several renewals by the time of day.
 inline bool IsOverdue(const WaiterRecord& waiter, int64_t now_ms) {
@@ -102,21 +92,11 @@ inline bool IsLive(const PlaceRecord& place, const LineRecord& line) {
   return place.beats >= line.cutoff.value_or(0);
 }
 
-struct QueuedWaiter {
-  uint64_t id = 0;
-  uint64_t ticket = 0;
-  WaiterRecord record;
-};
-
 // Return the keys of the kinds of item.
 Attributes LockKey(absl::string_view name);
 Attributes LockLineKey(absl::string_view name);
 Attributes LockPlaceKey(absl::string_view name, uint64_t ticket);
-Attributes LockQueueKey(absl::string_view name);
 Attributes LockBellKey(uint64_t waiter);
-
-// Returns the waiters of a shared queue by their tickets, without those that are malformed.
-std::vector<QueuedWaiter> WaitersIn(const Item& queue);
 
 absl::Status CheckLockName(absl::string_view name);
 // Adds the names of the lock and its table to an error.

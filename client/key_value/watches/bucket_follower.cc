@@ -3,7 +3,6 @@
 #include "client/calls/errors.h"
 #include "client/key_value/bucket_prefixes.h"
 #include "common/probes/mutants.h"
-#include "common/process/features.h"
 
 namespace ringleader::key_value {
 namespace {
@@ -42,8 +41,7 @@ data::v1::Request BucketFollower::BeginRound(bool has_lease) {
   small_prefix_ = is_large_ ? std::nullopt : std::optional(prefixes_.Scope());
   if (small_prefix_.has_value()) return PrefixQuery(bucket_, *small_prefix_);
   if (has_lease && lease_query_.has_value()) return *lease_query_;
-  if (position_.series() != 0 && prefixes_.size() > 0 && !prefixes_.has_page_reads() &&
-      HasFeature(router_.map().cluster_version(), feature::kLeasedChanges))
+  if (position_.series() != 0 && prefixes_.size() > 0 && !prefixes_.has_page_reads())
     leased_scope_ = prefixes_.Scope();
   if (leased_scope_.has_value() && router_.Now() < busy_until_) {
     awaits_since_ = router_.Now();

@@ -10,7 +10,6 @@ import { decodeBytes, storedText } from "./text.js";
 /** @typedef {{name: string, record: Item, waiters: Item[], places: Item[]}} Lock */
 
 const DEFAULT_TABLE = "ringleader-locks";
-const QUEUE_PREFIX = "ringleader:queue:";
 const PLACE_PREFIX = /^ringleader:place:\d+:/;
 const REFRESH_MS = 3000;
 const REFRESH_MS_PER_ITEM = 2; // A scan also passes the free locks, so a large table is read less often.
@@ -40,24 +39,9 @@ async function checkTable(TableName) {
 const isAlive = ({ renewed_ms: renewed, period_ms: period }) =>
   Number(renewed?.N) + MISSED_RENEWALS_MAX * Number(period?.N) > serverTimeMs();
 
-/** Returns the live waiters of release 0.12 in their order. Later ones also have a place. @param {Item} queue */
-function waitersOf(queue) {
-  const ticket = (/** @type {string} */ name) => Number(queue[name.replace("waiter:", "ticket:")]?.N);
-  return Object.keys(queue).filter((name) => name.startsWith("waiter:"))
-    .sort((a, b) => ticket(a) - ticket(b)).map((name) => queue[name].M ?? {})
-    .filter((waiter) => isAlive(waiter) && !waiter.has_place);
-}
-
-/** Adds the live places of a lock to its older waiters. @param {Item[]} older @param {Item[]} places */
-function mergedWaiters(older, places) {
-  const newer = places.sort((a, b) => Number(a.ticket.N) - Number(b.ticket.N))
-    .map((place) => place.waiter?.M ?? {}).filter(isAlive);
-  const merged = [];
-  while (older.length > 0 && newer.length > 0) {
-    merged.push(...(Number(older[0].since_ms?.N) < Number(newer[0].since_ms?.N) ? older : newer).splice(0, 1));
-  }
-  return [...merged, ...older, ...newer];
-}
+/** Returns the live waiters in their order. @param {Item[]} places */
+const waitersOf = (places) => places.sort((a, b) => Number(a.ticket.N) - Number(b.ticket.N))
+  .map((place) => place.waiter?.M ?? {}).filter(isAlive);
 
 /** Returns the locks that have a holder or a waiter. @param {string} TableName */
 async function readLocks(TableName) {
@@ -70,20 +54,20 @@ async function readLocks(TableName) {
     /** @type {{Items: Item[], ScannedCount: number, LastEvaluatedKey?: Item}} */
     const page = await dynamodb("Scan", {
       TableName, ExclusiveStartKey, ConsistentRead: true,
-      FilterExpression: "attribute_exists(holder) OR attribute_exists(tickets) OR attribute_exists(ticket)",
+      FilterExpression: "attribute_exists(holder) OR attribute_exists(ticket)",
     });
     for (const item of page.Items) {
       const key = item.name?.S ?? "";
-      const name = key.startsWith(QUEUE_PREFIX) ? key.slice(QUEUE_PREFIX.length) : key.replace(PLACE_PREFIX, "");
+      const name = key.replace(PLACE_PREFIX, "");
       const lock = locks.get(name) ?? { name, record: {}, waiters: [], places: [] };
       locks.set(name, lock);
       if (PLACE_PREFIX.test(key)) lock.places.push(item);
-      else Object.assign(lock, name === key ? { record: item } : { waiters: waitersOf(item) });
+      else lock.record = item;
     }
     scanned += page.ScannedCount;
     ExclusiveStartKey = page.LastEvaluatedKey;
   } while (ExclusiveStartKey);
-  for (const lock of locks.values()) lock.waiters = mergedWaiters(lock.waiters, lock.places);
+  for (const lock of locks.values()) lock.waiters = waitersOf(lock.places);
   const used = [...locks.values()].filter((lock) => lock.record.holder || lock.waiters.length > 0);
   return { locks: used.sort((a, b) => (a.name < b.name ? -1 : 1)), scanned };
 }

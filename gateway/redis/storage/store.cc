@@ -8,7 +8,6 @@
 #include "client/protocol/transactions.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
-#include "common/process/features.h"
 #include "gateway/data/data_door.h"
 #include "gateway/redis/storage/staged_pages.h"
 #include "gateway/workers/buffer_limits.h"

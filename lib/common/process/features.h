@@ -27,22 +27,7 @@ constexpr bool HasFeature(uint32_t cluster_version, const Feature& needed) {
 absl::Status RequireFeature(uint32_t cluster_version, const Feature& needed,
                             absl::string_view subjects);
 
-namespace feature {
-
-// `unchanged` on a plain write, and a transaction that only its call's receipt recognizes. Nodes
-// accept both at any version, so the senders ask for this feature.
-inline constexpr Feature kUnchangedWrites{13};
-inline constexpr Feature kFirstImages{13};  // an archive that keeps one old image of each item
-// The waiters of a lock are only in its line, which the tools of 0.12 do not show.
-inline constexpr Feature kLockLines{13};
-// List validates the scan of a hashed bucket. A server of 0.12 takes its page token for a key.
-inline constexpr Feature kScanStamps{13};
-// A transaction's home stages a record while it prepares, and may answer before it commits.
-inline constexpr Feature kStagedTransactions{13};
-// The request for a bucket's lease also returns its changes. A node of 0.12 would send all keys.
-inline constexpr Feature kLeasedChanges{13};
-
-}  // namespace feature
+namespace feature {}  // namespace feature
 }  // namespace ringleader
 
 #endif  // RINGLEADER_COMMON_PROCESS_FEATURES_H_

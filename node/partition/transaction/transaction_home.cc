@@ -8,7 +8,6 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/features.h"
 #include "node/partition/transaction/redis_batch.h"
 #include "node/partition/transaction/staged_records.h"
 #include "node/partition/transaction/step_sender.h"
@@ -204,8 +203,7 @@ void TransactionHome::Start(Running running) {
 // for the disk or the network, and attempts succeed. A recovery does not know the items' sizes, so
 // no sum of them may exceed the limit.
 bool TransactionHome::MayStage(const Running& running) const {
-  return HasFeature(context_.place.registry.cluster_version(), feature::kStagedTransactions) &&
-         (running_.empty() || leader_.pipeline.overlaps()) && has_last_succeeded_ &&
+  return (running_.empty() || leader_.pipeline.overlaps()) && has_last_succeeded_ &&
          running.contended.empty() && context_.requests.TakesWrites() &&
          std::ranges::none_of(running.tables,
                               [](const auto& table) { return table->schema.large_items; }) &&

@@ -136,8 +136,9 @@ function testFigures() {
     control("table", "create", "own-locks", "--key", "name:S");
     const waiter = (S, ms) =>
       ({ M: { client: { S }, since_ms: { N: "1" }, renewed_ms: { N: `${ms}` }, period_ms: { N: "600000" } } });
-    await put("own-locks", { "name": { S: "ringleader:queue:a" }, "tickets": { N: "2" }, "ticket:1": { N: "1" },
-      "ticket:2": { N: "2" }, "waiter:1": waiter("dead", 1), "waiter:2": waiter("alive", Date.now()) });
+    for (const [N, client, renewed] of [["1", "dead", 1], ["2", "alive", Date.now()]]) {
+      await put("own-locks", { name: { S: `ringleader:place:${N}:a` }, ticket: { N }, waiter: waiter(client, renewed) });
+    }
     await page.goto(`${OPEN}/console/#locks/own-locks`);
     await shows(page, "#lock-list [data-title=Waiters]", /^alive/);
     await page.goto(`${OPEN}/console/#locks/music`);

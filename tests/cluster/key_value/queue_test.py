@@ -1,5 +1,4 @@
-"""Protects the queue of a lock where it cannot work as usual: before cluster version 13, and without the permission to
-delete."""
+"""Protects the queue of a lock whose waiters lack the permission to delete."""
 
 import contextlib
 import json
@@ -10,12 +9,11 @@ from python_client import WAIT_S, until
 
 import ringleader
 from cluster import Cluster
-from compat_test import unpacked
 
 
 class QueueTest(unittest.TestCase):
-    def take_turns(self, cluster, kv, check=lambda: None):
-        """Three waiters get the lock in the order of their arrival. `check` runs while all of them wait."""
+    def take_turns(self, cluster, kv):
+        """Three waiters get the lock in the order of their arrival."""
         def wait(number):
             with kv.lock("turns"):
                 order.append(number)
@@ -29,22 +27,10 @@ class QueueTest(unittest.TestCase):
                 for number in range(3):
                     waits.append(pool.submit(wait, number))
                     until(lambda: listed() == number + 1, listed)
-                check()
             for each in waits:
                 each.result(WAIT_S)
         self.assertEqual(order, [0, 1, 2])
         until(lambda: listed() == 0, listed)
-
-    def test_before_the_raise_the_waiters_are_also_where_older_clients_look(self):
-        def shared_waiters():
-            found = cluster.ringctl("get", "ringleader-locks", '{"name": "ringleader:queue:turns"}', check=False)
-            return found.stdout.count('"waiter:')
-
-        with unpacked("cluster-f2ea83c.tar.xz") as cluster:
-            self.assertEqual(cluster.status()["cluster_version"], 12)
-            with ringleader.connect(cluster.coordinators, timeout=WAIT_S) as kv:
-                self.take_turns(cluster, kv, lambda: until(lambda: shared_waiters() == 3, shared_waiters))
-                until(lambda: shared_waiters() == 0, shared_waiters)
 
     def test_a_user_who_may_not_delete_leaves_no_further_items(self):
         cluster = self.enterContext(Cluster(nodes=1, partitions=1, replicas=1, secure=True))

@@ -38,10 +38,10 @@ class KeyValueScenes {
          {&KeyValueScenes::LiveQueue, &KeyValueScenes::StoppedWaits, &KeyValueScenes::BrokenLock,
           &KeyValueScenes::RacingIncrements, &KeyValueScenes::LargePrefix,
           &KeyValueScenes::NestedPrefixes, &KeyValueScenes::LargeValue,
-          &KeyValueScenes::HashedEntries, &KeyValueScenes::OlderClient,
-          &KeyValueScenes::WholeEntries, &KeyValueScenes::ForgottenChanges,
-          &KeyValueScenes::LaterTable, &KeyValueScenes::DeadHolder, &KeyValueScenes::KeptKeys,
-          &KeyValueScenes::LongQueue, &KeyValueScenes::QueueWithDeadWaiters}) {
+          &KeyValueScenes::HashedEntries, &KeyValueScenes::WholeEntries,
+          &KeyValueScenes::ForgottenChanges, &KeyValueScenes::LaterTable,
+          &KeyValueScenes::DeadHolder, &KeyValueScenes::KeptKeys, &KeyValueScenes::LongQueue,
+          &KeyValueScenes::QueueWithDeadWaiters}) {
       if (world_.violation().empty()) (this->*scene)();
     }
   }
@@ -238,34 +238,6 @@ class KeyValueScenes {
              "entries: those of a hashed bucket have failed, or hold half of a transaction");
     }
     co_return reads;
-  }
-
-  // The scene writes the shared queue as a waiter of release 0.12 would.
-  void OlderClient() {
-    const TableHandle table = world_.connection(0).Table("ringleader-locks");
-    const Attributes key = key_value::LockQueueKey("mixed");
-    LockHandle held = locks_[0].Lock("mixed").value();
-    const int64_t now_ms = locks_[0].Inspect("mixed").value().holder.value().renewed_ms;
-    const auto enter = [&](const std::string& id) {
-      const Attributes values = {{":record", key_value::WaiterRecord{id, now_ms, now_ms, 60'000}},
-                                 {":zero", 0},
-                                 {":one", 1}};
-      const auto entered =
-          table.Update(key, "SET #w = :record, #t = if_not_exists(tickets, :zero) ADD tickets :one",
-                       values, {.names = {{"#t", "ticket:" + id}, {"#w", "waiter:" + id}}});
-      Expect(entered.ok(), "an older client cannot queue");
-    };
-    enter("1");
-    const Order order = Enqueue("mixed", 1);
-    Expect(held.Release().ok(), "a release has failed");
-    simulation_.RunFor(seconds(2));
-    enter("2");
-    Expect(order->empty() && locks_[1].Inspect("mixed").value().waiters.size() == 3,
-           "a mixed queue: a waiter has passed an older client, or is not listed");
-    const auto left =
-        table.Update(key, "REMOVE #t, #w", {}, {.names = {{"#t", "ticket:1"}, {"#w", "waiter:1"}}});
-    Expect(left.ok(), "an older client cannot leave");
-    ExpectTurns(order, 1, seconds(2), "a mixed queue");
   }
 
   bool Eventually(Duration within, const std::function<bool()>& holds) {

@@ -64,7 +64,6 @@ MUTANTS = [
     Mutant("queue-wakes-nobody", "locks: a waiter that leaves does not wake the next", KEY_VALUE),
     Mutant("queue-forgets-cutoff", "locks: each dead waiter stalls the queue again", KEY_VALUE),
     Mutant("queue-stall-is-unanswered", "locks: live waiters are cut off with the dead ones", KEY_VALUE),
-    Mutant("queue-ignores-older-clients", "locks: a waiter passes those of release 0.12", KEY_VALUE),
     Mutant("lock-taken-early", "locks: a waiter takes over after half of the term", KEY_VALUE, True),
     Mutant("lock-token-repeats", "locks: a take-over keeps the token", KEY_VALUE, True),
     Mutant("lock-check-passes", "locks: a former holder's check passes", KEY_VALUE, True),
