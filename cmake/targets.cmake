@@ -115,9 +115,6 @@ endfunction()
 # a tenth less again. Sanitizers bring their own.
 function(ringleader_server name)
   ringleader_program(${name} ${ARGN})
-  target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/lib/common/process/accept_when_full.cc
-                                 ${PROJECT_SOURCE_DIR}/lib/common/process/cork_window_updates.cc
-                                 ${PROJECT_SOURCE_DIR}/lib/common/process/count_received.cc)
   if(RINGLEADER_SANITIZER STREQUAL "")
     # First, before whatever else defines malloc; nothing names it, so the linker would leave it out.
     target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/lib/common/process/huge_pages.cc)

@@ -1,6 +1,6 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Libraries of their own, so that only who needs gRPC, HTTP or Prometheus compiles and links it.
-list(FILTER sources EXCLUDE REGEX "/(grpc_network|count_received|name_cache|http_server|http_admission|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|heap|processor_meter|huge_pages|in_process_calls|accept_when_full|cork_window_updates)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/(grpc_network|name_cache|http_server|http_admission|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|heap|processor_meter|huge_pages|in_process_calls)\\.cc$")
 list(FILTER sources EXCLUDE REGEX "/common/(crypto|encryption|aws|object_store|net/tls)/")
 list(FILTER sources EXCLUDE REGEX "/(http_client|url_prefixes)\\.cc$")
 ringleader_library(common
@@ -20,6 +20,7 @@ if(gRPC_VERSION VERSION_GREATER_EQUAL 1.65)
   target_link_libraries(ringleader_grpc_network PUBLIC absl::log_globals absl::log_initialize absl::log_sink_registry)
 endif()
 
+set_source_files_properties(net/arrival_guard.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # <linux/tcp.h>
 set_source_files_properties(process/cluster_version.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # ringleader_claimed_versions
 # Every build looks the commit up. The header changes only with it, and only build_info.cc includes it.
 set(revision_header ${CMAKE_CURRENT_BINARY_DIR}/revision/ringleader_revision.h)

@@ -1,11 +1,16 @@
 #include "common/net/arrival_guard.h"
 
+// The C library's tcp_info lacks the count, and its header conflicts with this one.
+#ifdef __linux__
+#include <linux/tcp.h>
+#endif
+#include <netinet/in.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 
+#include "common/env/clock.h"
 #include "common/env/system_calls.h"
-#include "common/net/socket_acceptor.h"
 
 namespace ringleader {
 namespace {
@@ -15,113 +20,100 @@ constexpr int64_t kReceivedOverheadBytes = 1 << 10;
 constexpr int64_t kSentOverheadBytes = 128;
 constexpr uint64_t kBytesPerOverheadByte = 64;
 
-struct WatchedPorts {
-  Mutex mutex;
-  std::map<int, ArrivalGuard*> guards ABSL_GUARDED_BY(mutex);
-};
-
-// gRPC's threads outlive the destructors of static objects.
-WatchedPorts& AllWatchedPorts() {
-  static auto* const ports = new WatchedPorts;
-  return *ports;
-}
-
-HostPort SocketAddressBy(int (*get)(int, sockaddr*, socklen_t*), int descriptor) {
-  sockaddr_storage address = {};
-  socklen_t size = sizeof(address);
-  if (get(descriptor, reinterpret_cast<sockaddr*>(&address), &size) != 0) return {};
-  return NumericAddress(address, size);
-}
+// At 1 GB/s, even the longer period admits less than the room between the bound and gRPC's quota.
+constexpr Duration kBusySamplePeriod = std::chrono::milliseconds(10);
+constexpr Duration kIdleSamplePeriod = std::chrono::milliseconds(40);
+// Each takes a system call, so thousands of streams take turns.
+constexpr size_t kSampledConnectionsMax = 128;
 
 }  // namespace
 
-// A message can be taken before its last bytes are reported, so one step of credit is kept.
-void ArrivalGuard::Connection::Subtract(int64_t bytes) {
-  int64_t before = balance.load();
-  while (!balance.compare_exchange_weak(before, std::max(before - bytes, -kStepBytes))) continue;
+int64_t ReceivedBytesOf([[maybe_unused]] int descriptor) {
+#ifdef __linux__
+  tcp_info info = {};
+  socklen_t size = sizeof(info);
+  if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) == 0)
+    return static_cast<int64_t>(info.tcpi_bytes_received);
+#endif
+  return 0;
 }
 
-ArrivalGuard::ArrivalGuard(uint64_t bytes_max)
-    : bytes_max_(static_cast<int64_t>(bytes_max)), thread_([this] { RunCuts(); }) {
+ArrivalGuard::ArrivalGuard(uint64_t bytes_max, std::function<int64_t(int)> meter)
+    : bytes_max_(static_cast<int64_t>(bytes_max)), meter_(std::move(meter)), thread_([this] {
+        while (!is_stopped_) BlockFor(Sample() ? kBusySamplePeriod : kIdleSamplePeriod);
+      }) {
   NameThread(thread_, "ring-arrivals");
 }
 
 ArrivalGuard::~ArrivalGuard() {
-  {
-    WatchedPorts& ports = AllWatchedPorts();
-    MutexLock lock(ports.mutex);
-    std::erase_if(ports.guards, [this](const auto& entry) { return entry.second == this; });
-  }
-  {
-    MutexLock lock(mutex_);
-    is_stopped_ = true;
-  }
-  has_cuts_.NotifyOne();
+  is_stopped_ = true;
   thread_.join();
 }
 
-void ArrivalGuard::Watch(int port) {
-  WatchedPorts& ports = AllWatchedPorts();
-  MutexLock lock(ports.mutex);
-  ports.guards[port] = this;
-}
-
-void ArrivalGuard::CountReceived(int descriptor, int64_t bytes) {
-  WatchedPorts& ports = AllWatchedPorts();
-  MutexLock lock(ports.mutex);
-  if (ports.guards.empty()) return;
-  const auto found = ports.guards.find(SocketAddressBy(getsockname, descriptor).port);
-  if (found != ports.guards.end())
-    found->second->Add(SocketAddressBy(getpeername, descriptor), bytes);
-}
-
-void ArrivalGuard::Add(const HostPort& peer, int64_t bytes) {
+void ArrivalGuard::Watch(const HostPort& peer, int descriptor) {
   MutexLock lock(mutex_);
-  const auto found = connections_.find({peer.port, peer.host});
-  if (found == connections_.end()) return;
-  Connection& connection = found->second;
-  if (connection.waiting.empty() && connection.reading.empty()) return;
-  connection.balance += bytes;
-  if (connection.held() == 0) return;
-  holders_.insert(&connection);
+  const Peer added(peer.port, peer.host);
+  const auto closed = descriptors_.find(std::exchange(peers_[descriptor], added));
+  if (closed != descriptors_.end() && closed->second == descriptor) descriptors_.erase(closed);
+  descriptors_[added] = descriptor;
+}
+
+bool ArrivalGuard::Sample() {
+  std::vector<std::function<void()>> cuts;
+  bool has_risen = false;
+  {
+    MutexLock lock(mutex_);
+    for (Connection* holder : holders_) has_risen |= Measure(*holder);
+    for (size_t left = std::min(sampled_.size(), kSampledConnectionsMax); left > 0; --left) {
+      Connection& next = *sampled_.front();
+      sampled_.splice(sampled_.end(), sampled_, next.place);
+      has_risen |= Measure(next);
+      if (next.held() != 0) holders_.insert(&next);
+    }
+    while (HeldBytes() > bytes_max_) CutLargest(cuts);
+  }
+  for (const std::function<void()>& cut : cuts) cut();
+  return has_risen;
+}
+
+// All that was taken before the measurement has been received, so any excess is overestimated
+// overhead. It must not become a credit.
+bool ArrivalGuard::Measure(Connection& connection) {
+  const int64_t taken = connection.taken;
+  const int64_t before = std::exchange(connection.received, meter_(connection.descriptor));
+  if (taken > connection.received) connection.taken -= taken - connection.received;
+  return connection.received > before + kReceivedOverheadBytes;
+}
+
+int64_t ArrivalGuard::HeldBytes() {
   std::erase_if(holders_, [](const Connection* each) { return each->held() == 0; });
-  int64_t held = 0;
-  for (const Connection* each : holders_) held += each->held();
-  if (held > bytes_max_) CutLargest();
+  int64_t bytes = 0;
+  for (const Connection* each : holders_) bytes += each->held();
+  return bytes;
 }
 
 // If the waiting calls can explain half of the balance, the reading ones may still finish.
-void ArrivalGuard::CutLargest() {
+void ArrivalGuard::CutLargest(std::vector<std::function<void()>>& cuts) {
   Connection& largest = **std::ranges::max_element(holders_, {}, &Connection::held);
-  const int64_t windows = std::ssize(largest.waiting) * kStepBytes;
+  const int64_t windows = std::ssize(largest.waiting) * kWindowBytes;
   std::vector<Receiver*> victims(largest.waiting.begin(), largest.waiting.end());
   if (2 * windows < largest.held())
     victims.insert(victims.end(), largest.reading.begin(), largest.reading.end());
-  largest.Subtract(windows);
+  largest.taken += windows;
   for (Receiver* victim : victims) {
     victim->is_cut_ = true;
     Unlist(*victim);
-    cuts_.push_back(std::move(victim->cut_));
+    cuts.push_back(std::move(victim->cut_));
   }
-  has_cuts_.NotifyOne();
 }
 
 void ArrivalGuard::Unlist(Receiver& call) {
   if (call.list_ == nullptr) return;
   std::exchange(call.list_, nullptr)->erase(call.place_);
   Connection& connection = call.connection();
-  if (connection.waiting.empty() && connection.reading.empty()) connection.balance = 0;
-}
-
-void ArrivalGuard::RunCuts() {
-  MutexLock lock(mutex_);
-  while (!is_stopped_ || !cuts_.empty()) {
-    if (cuts_.empty()) has_cuts_.Wait(lock);
-    const std::vector<std::function<void()>> cuts = std::exchange(cuts_, {});
-    lock.Unlock();
-    for (const std::function<void()>& cut : cuts) cut();
-    lock.Lock();
-  }
+  if (connection.awaits()) return;
+  sampled_.erase(connection.place);
+  holders_.erase(&connection);
 }
 
 ArrivalGuard::Receiver::Receiver(ArrivalGuard& guard, const HostPort& peer,
@@ -129,17 +121,22 @@ ArrivalGuard::Receiver::Receiver(ArrivalGuard& guard, const HostPort& peer,
     : guard_(guard), cut_(std::move(cut)) {
   MutexLock lock(guard_.mutex_);
   entry_ = guard_.connections_.try_emplace({peer.port, peer.host}).first;
-  ++connection().calls;
-  list_ = &connection().waiting;
+  Connection& own = connection();
+  ++own.calls;
+  if (!own.awaits()) {
+    const auto watched = guard_.descriptors_.find(entry_->first);
+    own.descriptor = watched == guard_.descriptors_.end() ? -1 : watched->second;
+    own.taken = own.received = guard_.meter_(own.descriptor);
+    own.place = guard_.sampled_.insert(guard_.sampled_.begin(), &own);
+  }
+  list_ = &own.waiting;
   place_ = list_->insert(list_->end(), this);
 }
 
 ArrivalGuard::Receiver::~Receiver() {
   EndReading();
   MutexLock lock(guard_.mutex_);
-  if (--connection().calls > 0) return;
-  guard_.holders_.erase(&connection());
-  guard_.connections_.erase(entry_);
+  if (--connection().calls == 0) guard_.connections_.erase(entry_);
 }
 
 void ArrivalGuard::Receiver::BeginReading() {
@@ -150,8 +147,8 @@ void ArrivalGuard::Receiver::BeginReading() {
 }
 
 bool ArrivalGuard::Receiver::Take(uint64_t bytes, bool is_last) {
-  connection().Subtract(static_cast<int64_t>(bytes + bytes / kBytesPerOverheadByte) +
-                        kReceivedOverheadBytes);
+  connection().taken +=
+      static_cast<int64_t>(bytes + bytes / kBytesPerOverheadByte) + kReceivedOverheadBytes;
   if (is_last) {
     MutexLock lock(guard_.mutex_);
     guard_.Unlist(*this);
@@ -162,13 +159,14 @@ bool ArrivalGuard::Receiver::Take(uint64_t bytes, bool is_last) {
 void ArrivalGuard::Receiver::EndReading() {
   MutexLock lock(guard_.mutex_);
   if (list_ == nullptr) return;
+  guard_.Measure(connection());
   const bool has_read = list_ == &connection().reading;
-  connection().Subtract(has_read ? connection().held() / std::ssize(*list_) : kStepBytes);
+  connection().taken += has_read ? connection().held() / std::ssize(*list_) : kWindowBytes;
   guard_.Unlist(*this);
 }
 
 void ArrivalGuard::Receiver::CountSent(uint64_t bytes) {
-  connection().Subtract(static_cast<int64_t>(bytes / kBytesPerOverheadByte) + kSentOverheadBytes);
+  connection().taken += static_cast<int64_t>(bytes / kBytesPerOverheadByte) + kSentOverheadBytes;
 }
 
 }  // namespace ringleader

@@ -5,7 +5,9 @@
 // socket has received, less the messages that its calls have got. When the balances exceed the
 // bound, the connection with the largest one loses the calls that still await a message.
 //
-// A balance errs on the low side, so that the frames of HTTP/2 and TLS never add up to a cut.
+// The guard's thread samples the kernel's counts, so the bound can be exceeded by the bytes of one
+// period. A balance errs on the low side, so that the frames of HTTP/2 and TLS never add up to a
+// cut.
 //
 // Thread-safe. A Receiver is used by one thread, except for CountSent.
 #ifndef RINGLEADER_COMMON_NET_ARRIVAL_GUARD_H_
@@ -28,49 +30,57 @@
 
 namespace ringleader {
 
+// Returns the bytes that a TCP socket has received in its life, or 0 for any other descriptor.
+int64_t ReceivedBytesOf(int descriptor);
+
 class ArrivalGuard {
  public:
-  // Sockets report their bytes in such steps. It is also HTTP/2's window for an unread stream.
-  static constexpr int64_t kStepBytes = 64 << 10;
+  // HTTP/2's window for a stream that nobody reads. A connection may hold this much uncounted.
+  static constexpr int64_t kWindowBytes = 64 << 10;
 
   // Receiver is one call of a connection.
   class Receiver;
 
-  explicit ArrivalGuard(uint64_t bytes_max);
+  explicit ArrivalGuard(uint64_t bytes_max, std::function<int64_t(int)> meter = ReceivedBytesOf);
   // No Receiver may be left.
   ~ArrivalGuard();
 
-  // Takes the bytes of the sockets with this local port from now on.
-  void Watch(int port);
-  // Adds bytes to the balance of a peer, if one of its calls awaits a message.
-  void Add(const HostPort& peer, int64_t bytes);
-  // Passes the bytes that a socket has received to the guard of its port, if there is one.
-  static void CountReceived(int descriptor, int64_t bytes);
+  // Takes a connection before its first call. The guard does not own the descriptor.
+  void Watch(const HostPort& peer, int descriptor);
+  // Updates some balances, and cuts calls if they exceed the bound. Returns whether any has risen.
+  bool Sample();
 
  private:
+  using Peer = std::pair<uint16_t, std::string>;
   struct Connection {
-    std::atomic<int64_t> balance = 0;
+    int descriptor = -1;
+    int64_t received = 0;            // at the last sample
+    std::atomic<int64_t> taken = 0;  // the part of the received bytes that gRPC no longer holds
     size_t calls = 0;
     std::list<Receiver*> waiting;  // for their turn to read
     std::list<Receiver*> reading;
+    std::list<Connection*>::iterator place;  // in `sampled_`, while it awaits a message
 
-    int64_t held() const { return std::max<int64_t>(0, balance - kStepBytes); }
-    void Subtract(int64_t bytes);
+    bool awaits() const { return !waiting.empty() || !reading.empty(); }
+    int64_t held() const { return std::max<int64_t>(0, received - taken - kWindowBytes); }
   };
-  using Connections = std::map<std::pair<uint16_t, std::string>, Connection>;
+  using Connections = std::map<Peer, Connection>;
 
-  void CutLargest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool Measure(Connection& connection) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  int64_t HeldBytes() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void CutLargest(std::vector<std::function<void()>>& cuts) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Unlist(Receiver& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void RunCuts();
 
   const int64_t bytes_max_;
+  const std::function<int64_t(int)> meter_;
   Mutex mutex_;
-  Condition has_cuts_;
-  Connections connections_ ABSL_GUARDED_BY(mutex_);
-  std::set<Connection*> holders_ ABSL_GUARDED_BY(mutex_);  // includes all that hold bytes
-  // Bytes are counted inside gRPC, where a call cannot be ended, so a thread runs the cuts.
-  std::vector<std::function<void()>> cuts_ ABSL_GUARDED_BY(mutex_);
-  bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  // gRPC does not report a closed socket, so an entry stays until its descriptor is used again.
+  std::map<Peer, int> descriptors_ ABSL_GUARDED_BY(mutex_);
+  std::map<int, Peer> peers_ ABSL_GUARDED_BY(mutex_);
+  Connections connections_ ABSL_GUARDED_BY(mutex_);         // that have calls
+  std::list<Connection*> sampled_ ABSL_GUARDED_BY(mutex_);  // the next one is first
+  std::set<Connection*> holders_ ABSL_GUARDED_BY(mutex_);   // includes all that hold bytes
+  std::atomic<bool> is_stopped_ = false;
   std::thread thread_;
 };
 

@@ -114,8 +114,6 @@ class GrpcListener : public Listener {
     if (options.arriving_bytes_max != 0) BoundArrivals(options.arriving_bytes_max, builder);
     builder.SetMaxReceiveMessageSize(options.message_bytes_max);
     builder.SetMaxSendMessageSize(options.message_bytes_max);
-    // Without this two processes can share a port, and each gets half of the other's calls.
-    builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                                static_cast<int>(options.keepalive_time / Milliseconds(2)));
     builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
@@ -131,19 +129,18 @@ class GrpcListener : public Listener {
     }
     std::string logged;
     server_ = BuildQuietly(builder, &logged);
-    if (server_ == nullptr || port_ == 0) {
+    if (server_ == nullptr) {
       for (const auto& queue : queues) Drain(*queue);
       return ListenError(address, logged);
     }
-    if (bounds_.guard != nullptr) bounds_.guard->Watch(port_);
     for (auto& queue : queues) {
       std::make_shared<ServerCall>(live_, generic_, admit_, bounds_, queue.get())->Await();
       const size_t number = queues.size() == 1 ? 0 : queues_.size() + 1;
       queues_.push_back(
           std::make_shared<DrivenQueue>(std::move(queue), /*has_turns=*/true, number));
     }
-    if (acceptor_ == nullptr) return absl::OkStatus();
     acceptor_->Start([this](const AcceptedSocket& socket) {
+      if (bounds_.guard != nullptr) bounds_.guard->Watch(socket.peer, socket.descriptor);
       const bool is_tls = socket.transport == AcceptedSocket::kTls;
       SocketIntake::NewConnectionParameters connection;
       connection.fd = socket.descriptor;
@@ -155,7 +152,7 @@ class GrpcListener : public Listener {
     return absl::OkStatus();
   }
 
-  int port() const override { return port_; }
+  int port() const override { return acceptor_->port(); }
   const DrivenQueues& queues() const { return queues_; }
 
  private:
@@ -177,25 +174,21 @@ class GrpcListener : public Listener {
     bounds_.turns = std::make_unique<ReadTurns>(std::max<uint64_t>(2, bytes_max / kBytesPerTurn));
   }
 
-  // gRPC cannot screen connections, so a listener with a policy accepts them itself.
+  // gRPC's own listener cannot screen connections, and hides their descriptors. Up to 1.53.1, it
+  // also stops permanently when the process has run out of descriptors (CVE-2023-4785).
   absl::Status AddPort(absl::string_view address, const ListenerPolicy& policy,
                        grpc::ServerBuilder& builder) {
     policy_ = policy;
-    if (policy.tls == nullptr && policy.networks.allows_all()) {
-      builder.AddListeningPort(std::string(address), grpc::InsecureServerCredentials(), &port_);
-      return absl::OkStatus();
-    }
     const SocketAcceptorOptions options = {.policy = policy};
     ASSIGN_OR_RETURN(acceptor_, SocketAcceptor::Bind(address, options));
-    port_ = acceptor_->port();
-    builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
-                               static_cast<int>(options.pending_time_max / Milliseconds(1)));
     const auto add_intake = [&builder](std::shared_ptr<grpc::ServerCredentials> credentials) {
       return builder.experimental().AddExternalConnectionAcceptor(
           grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
           std::move(credentials));
     };
     if (policy.tls != nullptr) {
+      builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
+                                 static_cast<int>(options.pending_time_max / Milliseconds(1)));
       tls_intake_ = add_intake(std::make_shared<RenewingServerCredentials>(policy.tls));
     }
     if (policy.tls == nullptr || policy.allows_plain) {
@@ -243,14 +236,13 @@ class GrpcListener : public Listener {
   ListenerPolicy policy_;
   AdmitCall admit_;
   grpc_calls::ArrivalBounds bounds_;
-  std::unique_ptr<SocketAcceptor> acceptor_;  // null: gRPC accepts connections itself
+  std::unique_ptr<SocketAcceptor> acceptor_;
   std::unique_ptr<SocketIntake> tls_intake_;
   std::unique_ptr<SocketIntake> plain_intake_;
   grpc::AsyncGenericService generic_;
   LiveCalls live_;
   DrivenQueues queues_;
   std::unique_ptr<grpc::Server> server_;
-  int port_ = 0;
 };
 
 // Returns nothing for a numeric address, and for a target in gRPC's own syntax.

@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
+#include "common/env/open_files.h"
 #include "common/env/system_calls.h"
 #include "common/net/connection_pacer.h"
 #include "common/net/grpc_errors.h"
@@ -184,7 +185,7 @@ void SocketAcceptor::AcceptFrom(int listener) {
   for (int i = 0; i < kAcceptsPerRound; ++i) {
     sockaddr_storage address = {};
     socklen_t size = sizeof(address);
-    const int accepted = AcceptStreamSocket(listener, reinterpret_cast<sockaddr*>(&address), &size);
+    const int accepted = AcceptConnection(listener, reinterpret_cast<sockaddr*>(&address), &size);
     if (accepted < 0) {
       // The listener stays readable while descriptors or memory are short.
       if (i == 0) BlockFor(kAcceptPause);

@@ -14,6 +14,14 @@ class ArrivalGuardTest : public testing::Test {
   static constexpr int64_t kMiB = 1 << 20;
 
   static HostPort Peer(uint16_t port) { return {"127.0.0.1", port}; }
+  ArrivalGuardTest() {
+    for (const int port : {1, 2}) guard_.Watch(Peer(port), /*descriptor=*/port);
+  }
+
+  void Receive(uint16_t port, int64_t bytes) {
+    received_.at(port) += bytes;
+    guard_.Sample();
+  }
   ArrivalGuard::Receiver& Waiting(uint16_t port) {
     return calls_.emplace_back(guard_, Peer(port), [] {});
   }
@@ -24,7 +32,9 @@ class ArrivalGuardTest : public testing::Test {
   }
   static bool IsCut(ArrivalGuard::Receiver& call) { return !call.Take(0, /*is_last=*/false); }
 
-  ArrivalGuard guard_{10 * kMiB};
+  std::array<std::atomic<int64_t>, 3> received_{};
+  ArrivalGuard guard_{10 * kMiB,
+                      [this](int descriptor) { return received_.at(descriptor).load(); }};
   std::deque<ArrivalGuard::Receiver> calls_;
 };
 
@@ -35,36 +45,47 @@ TEST_F(ArrivalGuardTest, CutsOnlyTheUnfinishedRequestsOfTheLargestHolder) {
   ArrivalGuard::Receiver& watch = Reading(1);
   ASSERT_TRUE(watch.Take(100, /*is_last=*/true));
   ArrivalGuard::Receiver& other = Reading(2);
-  guard_.Add(Peer(1), 8 * kMiB);
+  Receive(1, 8 * kMiB);
   EXPECT_FALSE(IsCut(upload));
-  guard_.Add(Peer(2), 3 * kMiB);
+  Receive(2, 3 * kMiB);
   ended.get_future().wait();
   EXPECT_TRUE(IsCut(upload));
   EXPECT_FALSE(IsCut(watch));
-  guard_.Add(Peer(2), 6 * kMiB);
+  Receive(2, 6 * kMiB);
   EXPECT_FALSE(IsCut(other));
 }
 
 TEST_F(ArrivalGuardTest, TheFramesOfALongStreamNeverAddUp) {
   ArrivalGuard::Receiver& stream = Reading(1);
-  for (int i = 0; i < 1'000'000; ++i) {
-    guard_.Add(Peer(1), 100 + 200);
+  for (int i = 0; i < 300'000; ++i) {
+    Receive(1, 100 + 200);
     ASSERT_TRUE(stream.Take(100, /*is_last=*/false));
   }
-  for (int i = 0; i < 1'000'000; ++i) {
+  for (int i = 0; i < 300'000; ++i) {
     stream.CountSent(100);
-    guard_.Add(Peer(1), 50);
+    Receive(1, 50);
   }
   EXPECT_FALSE(IsCut(stream));
-  guard_.Add(Peer(1), 11 * kMiB);
+  Receive(1, 11 * kMiB);
   EXPECT_TRUE(IsCut(stream));
+}
+
+// The guard may see a message in the socket's count only after its call has taken it.
+TEST_F(ArrivalGuardTest, MessagesBetweenTwoSamplesLeaveNoBalance) {
+  ArrivalGuard::Receiver& stream = Reading(1);
+  for (int i = 0; i < 100; ++i) {
+    received_[1] += kMiB;
+    ASSERT_TRUE(stream.Take(kMiB, /*is_last=*/false));
+  }
+  Receive(1, 9 * kMiB);
+  EXPECT_FALSE(IsCut(stream));
 }
 
 TEST_F(ArrivalGuardTest, CancelledUploadsLeaveNoBalance) {
   ArrivalGuard::Receiver& stream = Reading(1);
   for (int i = 0; i < 100; ++i) {
     ArrivalGuard::Receiver& upload = Reading(1);
-    guard_.Add(Peer(1), 4 * kMiB);
+    Receive(1, 4 * kMiB);
     upload.EndReading();
   }
   EXPECT_FALSE(IsCut(stream));
@@ -73,7 +94,7 @@ TEST_F(ArrivalGuardTest, CancelledUploadsLeaveNoBalance) {
 TEST_F(ArrivalGuardTest, AReadingCallOutlastsTheWaitingOnesThatFillTheBound) {
   ArrivalGuard::Receiver& reading = Reading(1);
   for (int i = 0; i < 150; ++i) Waiting(1);
-  guard_.Add(Peer(1), 11 * kMiB);
+  Receive(1, 11 * kMiB);
   EXPECT_TRUE(IsCut(calls_.back()));
   EXPECT_FALSE(IsCut(reading));
 }

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/coding.h"
+#include "common/env/open_files.h"
 
 namespace ringleader::agent {
 namespace {
@@ -66,7 +67,7 @@ absl::Status UserSocket::Listen() {
 }
 
 int UserSocket::Accept(const board::Writer& board) {
-  const int connection = accept4(descriptor_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  const int connection = AcceptConnection(descriptor_, nullptr, nullptr);
   if (connection < 0 || (IsOfThisUser(connection) && Greet(connection, board))) return connection;
   close(connection);
   return -1;

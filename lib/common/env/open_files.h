@@ -1,6 +1,8 @@
 // How many files and connections a server process may have open.
-#ifndef RINGLEADER_COMMON_PROCESS_OPEN_FILES_H_
-#define RINGLEADER_COMMON_PROCESS_OPEN_FILES_H_
+#ifndef RINGLEADER_COMMON_ENV_OPEN_FILES_H_
+#define RINGLEADER_COMMON_ENV_OPEN_FILES_H_
+
+#include <sys/socket.h>
 
 namespace ringleader {
 
@@ -13,15 +15,15 @@ void RaiseOpenFilesLimit();
 // outgoing connections then find one, however many clients connect. Called after
 // RaiseOpenFilesLimit.
 void ReserveDescriptors(double share);
-// Returns the lowest descriptor that an accepted connection may have. Thread-safe.
-int FirstConnectionDescriptor();
 
-// Notes that a connection was refused for lack of a descriptor. Thread-safe.
-void NoteRefusedConnection();
+// Accepts a connection as AcceptStreamSocket does, on a descriptor that is not reserved. Without a
+// free one, it closes the waiting connections, so that their peers know at once. Thread-safe.
+int AcceptConnection(int listener, sockaddr* address, socklen_t* size);
+
 // Returns whether no descriptor is free, or a connection was refused in the last seconds.
 // Thread-safe.
 bool IsOutOfFiles();
 
 }  // namespace ringleader
 
-#endif  // RINGLEADER_COMMON_PROCESS_OPEN_FILES_H_
+#endif  // RINGLEADER_COMMON_ENV_OPEN_FILES_H_
