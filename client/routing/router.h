@@ -238,6 +238,7 @@ class Router final : public RequestSender {
   size_t coordinator_ = 0;  // which of them is in use
   bool is_shut_down_ = false;
   Counts counts_;
+  const std::shared_ptr<size_t> transact_get_bytes_ = std::make_shared<size_t>(0);
 };
 
 }  // namespace ringleader::client

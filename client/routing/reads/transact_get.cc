@@ -10,21 +10,28 @@
 namespace ringleader::client {
 namespace {
 
+constexpr size_t kHeldItemBytesMax = 8 << 20;
+constexpr size_t kKeptAnswerBytesMax = 4 << 10;
+
 // Lives as long as a part is under way.
 class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
  public:
   TransactGetRun(Router& router, data::v1::Request request, const std::vector<uint64_t>& partitions,
-                 const TransactionLimits& limits, Duration deadline, ResponseCallback done)
+                 const TransactionLimits& limits, Duration deadline,
+                 std::shared_ptr<size_t> held_bytes, ResponseCallback done)
       : router_(router),
         request_(std::move(request)),
         limits_(limits),
         deadline_(deadline),
+        held_bytes_(std::move(held_bytes)),
         done_(std::move(done)) {
     for (size_t place = 0; place < partitions.size(); ++place) {
       places_[partitions[place]].push_back(static_cast<int>(place));
       response_.add_results();
     }
   }
+
+  ~TransactGetRun() { *held_bytes_ -= item_bytes_; }
 
   void SendRound() {
     Parts all;
@@ -64,6 +71,10 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
       if (!failure_.has_value() || failure_->throttled_reads()) failure_ = std::move(answer);
       return;
     }
+    if (!is_checking_ && !has_dropped_ && !is_canceled_ && unanswered_ > 1 &&
+        *held_bytes_ - item_bytes_ > kHeldItemBytesMax &&
+        answer.ByteSizeLong() > kKeptAnswerBytesMax)
+      return dropped_.push_back(&places);
     for (const int place : places)
       admitted_tables_.insert(request_.transact_get().gets(place).table_id());
     response_.set_time_us(std::max(response_.time_us(), answer.time_us()));
@@ -71,6 +82,7 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
     for (size_t i = 0; i < places.size() && i < static_cast<size_t>(answer.results_size()); ++i) {
       data::v1::Response& result = *answer.mutable_results(static_cast<int>(i));
       item_bytes_ += result.item_bytes();
+      *held_bytes_ += result.item_bytes();
       if (!is_checking_ || result.error() != data::v1::ERROR_NONE)
         *response_.mutable_results(places[i]) = std::move(result);
     }
@@ -96,6 +108,10 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
       if (!failure_->throttled_reads() || !AdmitRefusedGets()) return done_(*std::move(failure_));
       failure_.reset();
       return Send(std::exchange(over_limit_, {}));
+    }
+    if (!dropped_.empty()) {
+      has_dropped_ = true;
+      return Send(std::exchange(dropped_, {}));
     }
     if (is_canceled_) {
       for (data::v1::Response& result : *response_.mutable_results()) result.clear_item();
@@ -127,6 +143,7 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
   data::v1::Request request_;
   const TransactionLimits limits_;
   const Duration deadline_;
+  const std::shared_ptr<size_t> held_bytes_;
   ResponseCallback done_;
   std::map<uint64_t, std::vector<int>> places_;  // of the gets, by partition
   size_t unanswered_ = 0;
@@ -135,6 +152,8 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
   bool is_canceled_ = false;
   std::optional<data::v1::Response> failure_;  // another error outranks a throughput limit
   Parts over_limit_;
+  Parts dropped_;
+  bool has_dropped_ = false;  // the parts that are read again are kept
   std::set<uint64_t> admitted_tables_;
   data::v1::Response response_;
 };
@@ -143,8 +162,10 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
 
 void StartTransactGet(Router& router, const data::v1::Request& request,
                       const std::vector<uint64_t>& partitions, const TransactionLimits& limits,
-                      Duration deadline, ResponseCallback done) {
-  std::make_shared<TransactGetRun>(router, request, partitions, limits, deadline, std::move(done))
+                      Duration deadline, std::shared_ptr<size_t> held_bytes,
+                      ResponseCallback done) {
+  std::make_shared<TransactGetRun>(router, request, partitions, limits, deadline,
+                                   std::move(held_bytes), std::move(done))
       ->SendRound();
 }
 
