@@ -9,6 +9,7 @@
 #include "client/serving/activity/activity.h"
 #include "common/env/executor.h"
 #include "common/flow/byte_budget.h"
+#include "gateway/calls/call_memory.h"
 #include "gateway/calls/request_admission.h"
 
 namespace ringleader::gateway {
@@ -32,12 +33,14 @@ class CallPath {
   void Collect(MetricSink& sink) const;
 
   const std::shared_ptr<flow::ByteBudget>& budget() const { return budget_; }
+  const std::shared_ptr<CallMemory>& memory() const { return memory_; }
   RequestAdmission& admission() { return admission_; }
   serving::Activity& activity() const { return activity_; }
   const Clock& clock() const { return clock_; }
 
  private:
   const std::shared_ptr<flow::ByteBudget> budget_;
+  const std::shared_ptr<CallMemory> memory_ = std::make_shared<CallMemory>(budget_);
   serving::Activity& activity_;
   const Clock& clock_;
   RequestAdmission admission_;

@@ -66,40 +66,72 @@ absl::Status AuthorizeEvent(access::Authorizer* authorizer, const access::AuditE
   return event.is_read_only ? absl::OkStatus() : authorizer->trail().CheckMayChange(*event.caller);
 }
 
-GatewayCall::GatewayCall(std::shared_ptr<CallPath> path, RequestAdmission::Arrival arrival,
-                         bool is_read)
+GatewayCall::GatewayCall(Private /*key*/, std::shared_ptr<CallPath> path, Terms terms)
     : path_(std::move(path)),
-      arrival_(std::move(arrival)),
-      received_(Before(path_->clock().Now(), arrival_.socket_wait)),
-      is_read_(is_read),
-      waited_(arrival_.socket_wait),
-      held_(path_->budget(), flow::ByteBudget::Use::kWork) {}
+      terms_(std::move(terms)),
+      received_(Before(path_->clock().Now(), terms_.arrival.socket_wait)),
+      waited_(terms_.arrival.socket_wait),
+      charge_(path_->memory(), terms_.policy, terms_.unread_bytes) {}
 
-GatewayCall::~GatewayCall() { End(/*has_succeeded=*/false, 0, nullptr); }
+void GatewayCall::Run(std::shared_ptr<CallPath> path, Terms terms, Executor& executor,
+                      Handler handler) {
+  const auto call = std::make_shared<GatewayCall>(Private(), std::move(path), std::move(terms));
+  const Terms& own = call->terms_;
+  const uint64_t bytes = RequestAdmission::kRequestOverheadBytes + own.arrival.body_bytes;
+  if (own.policy == CallPolicy::kLasting) return handler(call, call->charge_.TryAdd(bytes));
+  call->charge_.Add(bytes);
+  if (own.policy != CallPolicy::kThrottled || !own.is_queued) return handler(call, true);
+  if (call->path_->budget()->IsFull()) call->path_->budget()->CutStalled();
+  auto start = [call, &executor, next = std::move(handler)](
+                   std::optional<RequestAdmission::Ticket> ticket, bool has_waited) mutable {
+    call->ticket_ = ticket;
+    if (has_waited) call->waited_ = call->Elapsed();
+    if (ticket.has_value() && has_waited)
+      return executor.Post([call, later = std::move(next)]() mutable { later(call, true); });
+    if (ticket.has_value()) return next(call, true);
+    call->NoteRefusal();
+    // This may run in the callback of another call, whose timing is not this one's.
+    data::v1::Response none;
+    const client::TimingScope timing(none);
+    next(call, false);
+  };
+  call->path_->admission().Enter(own.arrival, std::move(start));
+}
 
-void GatewayCall::Admit(Start start) {
-  if (path_->budget()->IsFull()) path_->budget()->CutStalled();
-  path_->admission().Enter(
-      arrival_, [self = shared_from_this(), next = std::move(start)](
-                    std::optional<RequestAdmission::Ticket> ticket, bool has_waited) mutable {
-        self->ticket_ = ticket;
-        if (has_waited) self->waited_ = self->Elapsed();
-        if (ticket.has_value()) return next(/*is_admitted=*/true, has_waited);
-        serving::Activity& activity = self->path_->activity();
-        if (const uint64_t weight = activity.Sample()) {
-          const uint64_t reads = self->is_read_ ? weight : 0;
-          activity.Count(self->path_->SubjectOf(self->table()), {reads, weight - reads, weight});
-        }
-        // This may run in the callback of another call, whose timing is not this one's.
-        data::v1::Response none;
-        const client::TimingScope timing(none);
-        next(/*is_admitted=*/false, has_waited);
-      });
+void GatewayCall::Serve(std::shared_ptr<CallPath> path, Terms terms, DataPath& data,
+                        data::v1::Request request, Served done) {
+  auto handler = [&data, asked = std::move(request), reply = std::move(done)](
+                     const std::shared_ptr<GatewayCall>& call, bool is_admitted) mutable {
+    if (const absl::Status allowed = is_admitted ? call->Authorize(asked) : absl::OkStatus();
+        !allowed.ok()) {
+      call->End({.result = serving::TableResult::kClientError});
+      return reply(allowed);
+    }
+    auto end = [call, last = std::move(reply)](data::v1::Response&& response) mutable {
+      const std::optional<serving::TableResult> result = serving::TableResultOf(response);
+      call->terms_.is_counted &= result.has_value();
+      call->End({.result = result.value_or(serving::TableResult::kServerError),
+                 .response_bytes = response.ByteSizeLong(),
+                 .timing = response.has_timing() ? &response.timing() : nullptr});
+      last(std::move(response));
+    };
+    if (!is_admitted) return end(NotExecuted(asked.id(), call->IsAbandoned()));
+    call->ExecuteAuthorized(data, std::move(asked), std::move(end));
+  };
+  Run(std::move(path), std::move(terms), data.executor(), std::move(handler));
+}
+
+void GatewayCall::NoteRefusal() const {
+  serving::Activity& activity = path_->activity();
+  if (const uint64_t weight = activity.Sample()) {
+    const uint64_t reads = terms_.is_read ? weight : 0;
+    activity.Count(path_->SubjectOf(table()), {reads, weight - reads, weight});
+  }
 }
 
 absl::Status GatewayCall::Authorize(data::v1::Request& request) const {
   if (NamesReservedTable(request)) return absl::InvalidArgumentError(model::kTableIsReserved);
-  const auto& [guard, signer, authorizer, operation, consumed_capacity] = identity_;
+  const auto& [guard, signer, authorizer, operation, consumed_capacity] = terms_.identity;
   if (guard == nullptr && signer == nullptr) return absl::OkStatus();
   // The call may have waited for a table that the caller's snapshot lacks.
   ASSIGN_OR_RETURN(const access::CallerPtr caller, guard != nullptr
@@ -111,82 +143,86 @@ absl::Status GatewayCall::Authorize(data::v1::Request& request) const {
 
 // A caller that closes its side of a connection at once may still read the answer.
 bool GatewayCall::IsAbandoned() const {
-  const Duration wanted_for = flow::HasLeft(arrival_.has_left)
-                                  ? std::min(arrival_.timeout, flow::kCallerPatienceMin)
-                                  : arrival_.timeout;
+  const Duration wanted_for = flow::HasLeft(terms_.arrival.has_left)
+                                  ? std::min(terms_.arrival.timeout, flow::kCallerPatienceMin)
+                                  : terms_.arrival.timeout;
   return wanted_for != Duration::max() && Elapsed() >= wanted_for;
 }
 
 void GatewayCall::Execute(DataPath& path, data::v1::Request request,
                           client::ResponseCallback done) const {
+  if (const absl::Status allowed = Authorize(request); !allowed.ok())
+    return done(access::RefusalResponse(request.id(), allowed));
+  ExecuteAuthorized(path, std::move(request), std::move(done));
+}
+
+void GatewayCall::ExecuteAuthorized(DataPath& path, data::v1::Request request,
+                                    client::ResponseCallback done) const {
   if (IsAbandoned()) return done(NotExecuted(request.id(), /*is_abandoned=*/true));
-  if (arrival_.timeout != Duration::max()) {
+  if (terms_.arrival.timeout != Duration::max()) {
     const Duration own = request.timeout_ms() == 0
                              ? path.router().options().timeout
                              : std::chrono::milliseconds(request.timeout_ms());
-    const auto left =
-        std::chrono::ceil<std::chrono::milliseconds>(std::min(own, arrival_.timeout - Elapsed()));
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(
+        std::min(own, terms_.arrival.timeout - Elapsed()));
     request.set_timeout_ms(static_cast<uint32_t>(std::max<int64_t>(left.count(), 1)));
   }
   flow::Callers callers;
-  if (arrival_.has_left != nullptr) callers.Add(arrival_.has_left);
+  if (terms_.arrival.has_left != nullptr) callers.Add(terms_.arrival.has_left);
   path.ExecuteFor(std::move(callers), std::move(request), std::move(done));
 }
 
-bool GatewayCall::Hold(uint64_t bytes) {
-  const uint64_t covered = held_.bytes() + (ticket_.has_value() ? ticket_->bytes : 0);
-  const uint64_t wanted = collected_bytes_ + bytes;
-  if (wanted > covered && !held_.TryAdd(wanted - covered)) return false;
-  collected_bytes_ = wanted;
+// The call's window has kept room for a response of the expected size.
+bool GatewayCall::HoldResponse(uint64_t bytes) {
+  wanted_bytes_ = bytes;
+  const uint64_t further = bytes - std::min(bytes, charge_.result_bytes());
+  const uint64_t expected = ticket_.has_value() ? ticket_->bytes - ticket_->request_bytes : 0;
+  if (further > expected) return charge_.TryAdd(further);
+  charge_.Add(further);
   return true;
 }
 
-void GatewayCall::End(bool has_succeeded, uint64_t response_bytes, const data::v1::Timing* timing) {
-  held_.Set(0);
+void GatewayCall::End(const Outcome& outcome) {
+  Count(outcome);
+  Leave(outcome);
+}
+
+void GatewayCall::Leave(const Outcome& outcome) {
+  wanted_bytes_ = std::max(wanted_bytes_, charge_.result_bytes());
+  charge_.Release();
   if (!ticket_.has_value()) return;
   const RequestAdmission::Ticket ticket = *std::exchange(ticket_, std::nullopt);
   Duration other_waits(0);
-  if (timing != nullptr) {
+  if (outcome.timing != nullptr) {
     const Duration latency = WaiterElapsed(ticket.started, path_->clock().Now());
-    other_waits = latency - client::QueueingIn(latency, *timing);
+    other_waits = latency - client::QueueingIn(latency, *outcome.timing);
   }
-  path_->admission().Leave(ticket, has_succeeded, has_succeeded ? response_bytes : collected_bytes_,
-                           other_waits);
+  const bool has_succeeded = outcome.result == serving::TableResult::kOk;
+  path_->admission().Leave(ticket, has_succeeded,
+                           has_succeeded ? outcome.response_bytes : wanted_bytes_, other_waits);
 }
 
-void GatewayCall::Serve(DataPath& path, data::v1::Request request, client::ResponseCallback done) {
-  Admit([self = shared_from_this(), &path, asked = std::move(request), reply = std::move(done)](
-            bool is_admitted, bool has_waited) mutable {
-    if (!is_admitted) return reply(NotExecuted(asked.id(), self->IsAbandoned()));
-    auto execute = [self, &path, sent = std::move(asked), later = std::move(reply)]() mutable {
-      self->Execute(path, std::move(sent),
-                    [self, last = std::move(later)](data::v1::Response&& response) mutable {
-                      self->End(response.error() == data::v1::ERROR_NONE, response.ByteSizeLong(),
-                                response.has_timing() ? &response.timing() : nullptr);
-                      last(std::move(response));
-                    });
-    };
-    has_waited ? path.executor().Post(std::move(execute)) : execute();
-  });
+void GatewayCall::Count(const Outcome& outcome) {
+  if (!std::exchange(terms_.is_counted, false)) return;
+  const Duration elapsed = Elapsed();
+  const auto count = [this, elapsed](absl::string_view name, serving::TableResult result) {
+    using enum serving::TableAccess;
+    if (const auto counts = path_->activity().tables().Find(name))
+      counts->Record(terms_.is_read ? kRead : kWrite, result, elapsed);
+  };
+  if (outcome.tables.empty()) count(table(), outcome.result);
+  for (const auto& [name, result] : outcome.tables) count(name, result);
+  if (terms_.policy != CallPolicy::kLasting && path_->activity().IsSlow(elapsed))
+    NoteSlow(outcome, elapsed);
 }
 
-void GatewayCall::Count(absl::string_view table, serving::TableResult result,
-                        Duration elapsed) const {
-  if (const auto counts = path_->activity().tables().Find(table)) {
-    counts->Record(is_read_ ? serving::TableAccess::kRead : serving::TableAccess::kWrite, result,
-                   elapsed);
-  }
-}
-
-void GatewayCall::NoteSlow(absl::string_view protocol, absl::string_view request_id,
-                           absl::string_view error, Duration elapsed) const {
-  if (!path_->activity().IsSlow(elapsed)) return;
+void GatewayCall::NoteSlow(const Outcome& outcome, Duration elapsed) const {
   coordinator::v1::SlowRequest slow;
-  slow.set_protocol(std::string(protocol));
-  slow.set_operation(std::string(arrival_.operation));
-  slow.set_request_id(std::string(request_id));
-  slow.set_error(std::string(error));
-  if (const auto* timing = client::TimingScope::current()) *slow.mutable_timing() = *timing;
+  slow.set_protocol(std::string(terms_.protocol));
+  slow.set_operation(std::string(terms_.arrival.operation));
+  slow.set_request_id(std::string(outcome.request_id));
+  slow.set_error(std::string(outcome.error));
+  if (outcome.timing != nullptr) *slow.mutable_timing() = *outcome.timing;
   data::v1::Timing& stages = *slow.mutable_timing();
   if (!stages.has_subject()) *stages.mutable_subject() = path_->SubjectOf(table());
   stages.set_queue_us(stages.queue_us() + client::TimingMicros(waited_));

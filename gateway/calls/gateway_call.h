@@ -1,11 +1,9 @@
-// GatewayCall is one call of a client on its way through a gateway, whichever protocol has brought
-// it (gateway/design.md). A protocol parses a request, and then takes these steps:
+// GatewayCall is one call of a client, or one batch of calls, on its way through a gateway
+// (gateway/design.md). Only Run makes one, so every protocol takes the same steps:
 //
-//   Admit       once; the call starts, waits or is throttled
-//   Authorize   each native request
-//   Execute     each native request, unless the caller's deadline has passed or it has left
-//   Hold        the memory of the results that it collects
-//   End, Count  once, with the outcome
+//   Run       charges the request, admits it, and runs the protocol's handler
+//   Execute   authorizes a native request, and sends it unless the caller has given up
+//   End       frees the call's place and its charge, and counts it
 //
 // Threads: one thread uses a call at a time. Any thread may call the const methods.
 #ifndef RINGLEADER_GATEWAY_CALLS_GATEWAY_CALL_H_
@@ -14,6 +12,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "access/call_guard.h"
 #include "client/protocol/timing.h"
@@ -34,7 +34,9 @@ RequestAdmission::Arrival ArrivalOf(const data::v1::Request& request);
 // trail.
 absl::Status AuthorizeEvent(access::Authorizer* authorizer, const access::AuditEvent& event);
 
-class GatewayCall : public std::enable_shared_from_this<GatewayCall> {
+class GatewayCall {
+  struct Private {};
+
  public:
   // Who makes the call. Without a guard and a caller, nothing is checked.
   struct Identity {
@@ -44,56 +46,83 @@ class GatewayCall : public std::enable_shared_from_this<GatewayCall> {
     std::string api_operation = {};                      // these two are as in access::ApiCall
     std::string consumed_capacity = {};
   };
-  // `has_waited`: the thread is that of another call, so the work must move to an executor.
-  using Start = absl::AnyInvocable<void(bool is_admitted, bool has_waited)>;
+  struct Terms {
+    absl::string_view protocol;  // a constant, for `ringctl slow`
+    RequestAdmission::Arrival arrival = {};
+    Identity identity = {};
+    CallPolicy policy = CallPolicy::kThrottled;
+    bool is_read = false;
+    // False for a call that starts at once, whatever the load. Other policies always do.
+    bool is_queued = true;
+    bool is_counted = true;     // false if the protocol counts each request of a batch itself
+    uint64_t unread_bytes = 0;  // as in CallMemory::Charge
+  };
+  struct Outcome {
+    serving::TableResult result = serving::TableResult::kOk;
+    uint64_t response_bytes = 0;
+    absl::string_view error = {};
+    absl::string_view request_id = {};
+    // A call on several tables counts for each, and not for the table of its arrival.
+    std::vector<std::pair<absl::string_view, serving::TableResult>> tables = {};
+    const data::v1::Timing* timing = client::TimingScope::current();  // of a slow last response
+  };
+  using Handler = absl::AnyInvocable<void(std::shared_ptr<GatewayCall>, bool is_admitted)>;
+  // An error is that of Authorize.
+  using Served = absl::AnyInvocable<void(absl::StatusOr<data::v1::Response>)>;
 
-  GatewayCall(std::shared_ptr<CallPath> path, RequestAdmission::Arrival arrival, bool is_read);
-  ~GatewayCall();
+  // Runs `handler` once: at once, or on `executor` if the call was admitted after a wait. The
+  // handler of a refused call may run on any thread, and must only end it.
+  static void Run(std::shared_ptr<CallPath> path, Terms terms, Executor& executor, Handler handler);
+  // Runs a call that consists of one request.
+  static void Serve(std::shared_ptr<CallPath> path, Terms terms, DataPath& data,
+                    data::v1::Request request, Served done);
 
-  void Identify(Identity identity) { identity_ = std::move(identity); }
-  void Admit(Start start);
+  GatewayCall(Private, std::shared_ptr<CallPath> path, Terms terms);
+  ~GatewayCall() { Leave({.result = serving::TableResult::kServerError, .timing = nullptr}); }
+
   // Checks a request and binds it to the verdict, with the errors of access::AuthorizeRequest.
   absl::Status Authorize(data::v1::Request& request) const;
-  // Executes an authorized request as DataPath::Execute does.
+  // Authorizes a request, and executes it as DataPath::Execute does.
   void Execute(DataPath& path, data::v1::Request request, client::ResponseCallback done) const;
-  // Returns false if the budget has no room. The bytes are held until End.
-  [[nodiscard]] bool Hold(uint64_t bytes);
-  // Does the same for a response that consists of the results held so far.
-  [[nodiscard]] bool HoldAtLeast(uint64_t bytes) {
-    return bytes <= collected_bytes_ || Hold(bytes - collected_bytes_);
-  }
-  // Frees the call's place. `timing` is that of the last response, if it was slow.
-  void End(bool has_succeeded, uint64_t response_bytes,
-           const data::v1::Timing* timing = client::TimingScope::current());
-  // Admits, executes and ends a call that consists of one authorized request.
-  void Serve(DataPath& path, data::v1::Request request, client::ResponseCallback done);
+  // Executes a part of a call that had to be authorized as a whole.
+  void ExecuteAuthorized(DataPath& path, data::v1::Request request,
+                         client::ResponseCallback done) const;
 
-  // Counts the call for a table. A call on several tables counts for each.
-  void Count(absl::string_view table, serving::TableResult result, Duration elapsed) const;
-  // Offers the call to `ringctl slow`. `error` is empty after a success.
-  void NoteSlow(absl::string_view protocol, absl::string_view request_id, absl::string_view error,
-                Duration elapsed) const;
+  // Holds the memory of further results until End. Returns false if there is no room.
+  [[nodiscard]] bool Hold(uint64_t bytes) {
+    return charge_.TryCover(charge_.result_bytes() + bytes);
+  }
+  // Does the same for a finished response, which replaces those results.
+  [[nodiscard]] bool HoldResponse(uint64_t bytes);
+  CallMemory::Charge& charge() { return charge_; }
+
+  void End(const Outcome& outcome);
+  // Counts the call before its end, as a stream does at its first message. Only the first counts.
+  void Count(const Outcome& outcome);
 
   // Returns the time since the request reached the process.
   Duration Elapsed() const { return HolderElapsed(received_, path_->clock().Now()); }
   // Returns whether nobody waits for the call's outcome any more.
   bool IsAbandoned() const;
-  const Identity& identity() const { return identity_; }
-  const std::string& table() const { return arrival_.table; }
-  // A protocol may learn these two only when it parses the admitted request.
-  void set_table(std::string table) { arrival_.table = std::move(table); }
-  void set_is_read(bool is_read) { is_read_ = is_read; }
+  const Identity& identity() const { return terms_.identity; }
+  const std::string& table() const { return terms_.arrival.table; }
+  // A protocol may learn these three only when it parses the admitted request.
+  void Identify(Identity identity) { terms_.identity = std::move(identity); }
+  void set_table(std::string table) { terms_.arrival.table = std::move(table); }
+  void set_is_read(bool is_read) { terms_.is_read = is_read; }
 
  private:
+  void Leave(const Outcome& outcome);
+  void NoteRefusal() const;
+  void NoteSlow(const Outcome& outcome, Duration elapsed) const;
+
   const std::shared_ptr<CallPath> path_;
-  RequestAdmission::Arrival arrival_;
+  Terms terms_;
   const Instant received_;
-  bool is_read_;
-  Identity identity_;
   Duration waited_;  // in its socket and for its admission
   std::optional<RequestAdmission::Ticket> ticket_;
-  uint64_t collected_bytes_ = 0;
-  flow::ByteBudget::Charge held_;  // beyond the ticket's bytes
+  uint64_t wanted_bytes_ = 0;  // of its response, also if that had no room
+  CallMemory::Charge charge_;
 };
 
 }  // namespace ringleader::gateway

@@ -10,8 +10,6 @@ namespace {
 // A longer name is that of no table, and must not stay in memory with an idle flow.
 constexpr size_t kFlowNameBytesMax = 1024;
 constexpr size_t kIdleFlowsMax = 1024;
-// The state of a running request, besides its body and its response.
-constexpr uint64_t kRequestOverheadBytes = 4 << 10;
 constexpr uint64_t kFirstPageBytes = 64 << 10;
 // A full budget still takes requests of this size, one for each flow.
 constexpr uint64_t kSmallBodyBytesMax = 64 << 10;
@@ -80,7 +78,6 @@ RequestAdmission::Ticket RequestAdmission::Take(Flow& flow, uint64_t body_bytes,
   const uint64_t bytes = request_bytes + std::min(flow.response_bytes, bytes_max_ / 2);
   flow.window.Take(bytes);
   running_bytes_ += bytes;
-  budget_.Add(flow::ByteBudget::Use::kWork, static_cast<int64_t>(bytes));
   flow.request_bytes += request_bytes;
   ++flow.tickets;
   flow.moved = now;
@@ -90,7 +87,6 @@ RequestAdmission::Ticket RequestAdmission::Take(Flow& flow, uint64_t body_bytes,
 void RequestAdmission::CountWaiting(uint64_t body_bytes, int64_t requests) {
   const int64_t bytes = requests * static_cast<int64_t>(kRequestOverheadBytes + body_bytes);
   waiting_bytes_ += static_cast<uint64_t>(bytes);
-  budget_.Add(flow::ByteBudget::Use::kWork, bytes);
 }
 
 void RequestAdmission::Enter(const Arrival& arrival, Start start) {
@@ -136,7 +132,6 @@ void RequestAdmission::Leave(const Ticket& ticket, bool has_succeeded, uint64_t 
     const bool is_aside = ticket.round != flow.round;
     const uint64_t bytes = is_aside ? ticket.request_bytes : ticket.bytes;
     (is_aside ? aside_bytes_ : running_bytes_) -= bytes;
-    budget_.Add(flow::ByteBudget::Use::kWork, -static_cast<int64_t>(bytes));
     if (!is_aside) {
       flow.window.Return(bytes, queueing);
       flow.request_bytes -= ticket.request_bytes;
@@ -185,10 +180,8 @@ void RequestAdmission::Advance(Flow& flow, const Instant& now, Decisions& decisi
 
 void RequestAdmission::SetAside(Flow& flow) {
   if (aside_bytes_ + flow.request_bytes > 2 * bytes_max_) return;
-  const uint64_t bytes = flow.window.running_bytes();
-  running_bytes_ -= bytes;
+  running_bytes_ -= flow.window.running_bytes();
   aside_bytes_ += flow.request_bytes;
-  budget_.Add(flow::ByteBudget::Use::kWork, static_cast<int64_t>(flow.request_bytes - bytes));
   flow.window.Forget();
   flow.request_bytes = 0;
   ++flow.round;

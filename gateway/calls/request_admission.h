@@ -7,12 +7,11 @@
 //
 // The requests for a dead partition would fill their flow's window, and stop those for the others.
 // If none ends for a while, the running ones are therefore **set aside**: they leave the window,
-// and only their own bytes still count.
+// and only their requests still count.
 //
 // Invariants:
 //   1. `start` is called once for each request, without the lock.
 //   2. A flow with waiting requests has a running one, whose end starts the next.
-//   3. The budget counts the bytes of all running and waiting requests.
 //
 // Thread-safe.
 #ifndef RINGLEADER_GATEWAY_CALLS_REQUEST_ADMISSION_H_
@@ -42,6 +41,9 @@ class RequestAdmission {
   struct Flow;
 
  public:
+  // The state of a call, besides its body and its response.
+  static constexpr uint64_t kRequestOverheadBytes = 4 << 10;
+
   // The place of a running request, which must be returned to Leave.
   struct Ticket {
     Flow* flow = nullptr;
@@ -73,7 +75,7 @@ class RequestAdmission {
   // and twice as much may be set aside. `on_overload` gets the table of an overloaded flow several
   // times a second, and must not call this object. No task of `post_after` may run after the object
   // is destroyed.
-  RequestAdmission(const Clock& clock, uint64_t bytes_max, flow::ByteBudget& budget,
+  RequestAdmission(const Clock& clock, uint64_t bytes_max, const flow::ByteBudget& budget,
                    PostAfter post_after, std::function<void(const std::string& table)> on_overload)
       : clock_(clock),
         bytes_max_(bytes_max),
@@ -128,7 +130,7 @@ class RequestAdmission {
 
   const Clock& clock_;
   const uint64_t bytes_max_;
-  flow::ByteBudget& budget_;
+  const flow::ByteBudget& budget_;
   const PostAfter post_after_;
   const std::function<void(const std::string&)> on_overload_;
   Mutex mutex_;

@@ -75,22 +75,18 @@ bool IsItemCall(absl::string_view method) {
 void RunItemCall(gateway::Worker& worker, const ConsoleCall& call, CallDone done) {
   absl::StatusOr<data::v1::Request> request = ParseItemCall(call);
   if (!request.ok()) return done(request.status());
-  gateway::RequestAdmission::Arrival arrival = gateway::ArrivalOf(*request);
-  arrival.has_left = call.has_left;
-  const auto served = std::make_shared<gateway::GatewayCall>(call.path, std::move(arrival),
-                                                             /*is_read=*/request->has_get());
-  served->Identify(
-      {.caller = call.caller, .authorizer = call.authorizer, .api_operation = call.method});
-  if (const absl::Status allowed = served->Authorize(*request); !allowed.ok()) {
-    served->Count(served->table(), serving::TableResult::kClientError, served->Elapsed());
-    return done(dynamodb::AccessError(allowed));
-  }
-  served->Serve(worker, *std::move(request),
-                [served, reply = std::move(done)](const data::v1::Response& response) mutable {
-                  if (const auto result = serving::TableResultOf(response))
-                    served->Count(served->table(), *result, served->Elapsed());
-                  reply(ItemCallJson(response));
-                });
+  gateway::GatewayCall::Terms terms{.protocol = "console",
+                                    .arrival = gateway::ArrivalOf(*request),
+                                    .identity = {.caller = call.caller,
+                                                 .authorizer = call.authorizer,
+                                                 .api_operation = call.method},
+                                    .is_read = request->has_get()};
+  terms.arrival.has_left = call.has_left;
+  gateway::GatewayCall::Serve(
+      call.path, std::move(terms), worker, *std::move(request),
+      [reply = std::move(done)](const absl::StatusOr<data::v1::Response>& response) mutable {
+        reply(response.ok() ? ItemCallJson(*response) : dynamodb::AccessError(response.status()));
+      });
 }
 
 }  // namespace ringleader::console

@@ -230,13 +230,19 @@ void DataDoor::Take(std::vector<serving::DataRequest> requests) {
     } else if (refuses_grpc_) {
       each.respond(gateway::UnavailableResponse(each.request.id(), "The gateway is stopping."));
     } else {
-      RequestAdmission::Arrival arrival = ArrivalOf(each.request);
-      arrival.has_left = std::move(each.has_left);
-      const bool is_read = serving::TableAccessOf(each.request) == serving::TableAccess::kRead;
+      // DataServer authorizes and counts its requests, because nodes serve them too.
+      GatewayCall::Terms terms{
+          .arrival = ArrivalOf(each.request),
+          .is_read = serving::TableAccessOf(each.request) == serving::TableAccess::kRead,
+          .is_counted = false};
+      terms.arrival.has_left = std::move(each.has_left);
       // An answer needs no particular thread, so a read starts at the worker that caches it.
       DataPath& chosen = path(NumberOfWorker(each.request, home));
-      std::make_shared<GatewayCall>(calls_, std::move(arrival), is_read)
-          ->Serve(chosen, std::move(each.request), std::move(each.respond));
+      GatewayCall::Serve(
+          calls_, std::move(terms), chosen, std::move(each.request),
+          [respond = std::move(each.respond)](absl::StatusOr<data::v1::Response> response) mutable {
+            respond(std::move(response).value());
+          });
     }
   }
 }

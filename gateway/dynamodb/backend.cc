@@ -199,7 +199,7 @@ void Backend::RunAuthorized(data::v1::Request request, bool is_consistent,
 
 void Backend::SendNative(data::v1::Request request, client::ResponseCallback done) {
   if (call_ == nullptr) return path_.Execute(std::move(request), std::move(done));
-  call_->Execute(path_, std::move(request), std::move(done));
+  call_->ExecuteAuthorized(path_, std::move(request), std::move(done));
 }
 
 void Backend::Send(data::v1::Request request, Callback<data::v1::Response> done) {

@@ -331,26 +331,26 @@ void Gateway::ConfirmLabel(const HttpRequest& request, HttpRespond respond) cons
 void Gateway::Admit(HttpRequest request, Reply reply) {
   if (reply.backend == nullptr) return Invoke(std::move(request), std::move(reply));
   const Route& route = reply.route;
-  auto arrival =
-      GuessArrival(route.name(), route.IsForItems() ? request.body : absl::string_view());
-  arrival.socket_wait = request.socket_wait;
-  arrival.has_left = request.has_left;
-  const auto call = reply.call =
-      std::make_shared<gateway::GatewayCall>(calls_, std::move(arrival), route.Has(kRepeatable));
-  if (!route.IsForItems()) return Invoke(std::move(request), std::move(reply));
-  call->Admit([this, request = std::move(request), reply = std::move(reply)](
-                  bool is_admitted, bool has_waited) mutable {
-    if (!is_admitted) {
-      return Finish(reply, ApiError(ErrorType::kThrottling,
-                                    "The cluster is overloaded with such requests for this table. "
-                                    "The request was not executed; send it again later"));
-    }
-    if (!has_waited) return Invoke(std::move(request), std::move(reply));
-    Executor& bulk = *bulk_[crc32c::Value(request.peer) % bulk_.size()];
-    bulk.Post([this, request = std::move(request), reply = std::move(reply)]() mutable {
-      Invoke(std::move(request), std::move(reply));
-    });
-  });
+  // Changes of tables and backups are slow by nature, and would displace others as slow requests.
+  gateway::GatewayCall::Terms terms{
+      .protocol = "dynamodb",
+      .arrival =
+          GuessArrival(route.name(), route.IsForItems() ? request.body : absl::string_view()),
+      .is_read = route.Has(kRepeatable),
+      .is_queued = route.IsForItems(),
+      .is_counted = route.IsForItems()};
+  terms.arrival.socket_wait = request.socket_wait;
+  terms.arrival.has_left = request.has_left;
+  Executor& bulk = *bulk_[crc32c::Value(request.peer) % bulk_.size()];
+  auto handler = [this, request = std::move(request), reply = std::move(reply)](
+                     std::shared_ptr<gateway::GatewayCall> call, bool is_admitted) mutable {
+    reply.call = std::move(call);
+    if (is_admitted) return Invoke(std::move(request), std::move(reply));
+    Finish(reply, ApiError(ErrorType::kThrottling,
+                           "The cluster is overloaded with such requests for this table. "
+                           "The request was not executed; send it again later"));
+  };
+  gateway::GatewayCall::Run(calls_, std::move(terms), bulk, std::move(handler));
 }
 
 // The listener serves a request without TLS only in an open cluster and during the upgrade from
@@ -457,7 +457,7 @@ void Gateway::Start(const HttpRequest& request, std::string body, Reply reply) {
 void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
   // A large response waits for a bulk executor. That of a read can be dropped if it has no room.
   if (body.ok() && body->size() >= kBulkBytesMin && reply.call != nullptr &&
-      !reply.call->HoldAtLeast(body->size()) && reply.route.Has(kRepeatable)) {
+      !reply.call->HoldResponse(body->size()) && reply.route.Has(kRepeatable)) {
     body = ApiError(ErrorType::kThrottling, "Too many large responses are in progress");
   }
   const ErrorType error = TypeOf(body.status());
@@ -478,14 +478,13 @@ void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
 
 void Gateway::Send(Reply& reply, ErrorType error) {
   HttpResponse& response = reply.response;
-  if (reply.call != nullptr) reply.call->End(error == ErrorType::kNone, response.body.size());
+  if (reply.call != nullptr) End(reply, error);
   // DynamoDB compresses no error, and the synchronous Java clients cannot read a compressed one.
   if (reply.accepts_gzip && error == ErrorType::kNone && response.body.size() >= kGzipBytesMin) {
     response.body = records::Gzip(response.body);
     response.headers.emplace_back("Content-Encoding", "gzip");
   }
   const Duration elapsed = HolderElapsed(reply.received, clock_.Now());
-  if (reply.call != nullptr && reply.route.IsForItems()) Count(reply, error, elapsed);
   Stamp(response, std::move(reply.request_id));
   reply.route.results[static_cast<size_t>(error)].Add();
   reply.route.latency.Observe(elapsed);
@@ -499,15 +498,17 @@ void Gateway::Send(Reply& reply, ErrorType error) {
   respond();
 }
 
-// Changes of tables and backups are slow by nature, and would displace the requests for items.
-void Gateway::Count(const Reply& reply, ErrorType error, Duration elapsed) {
-  const gateway::GatewayCall& call = *reply.call;
-  call.NoteSlow("dynamodb", reply.request_id,
-                error == ErrorType::kNone ? absl::string_view() : ErrorName(error), elapsed);
-  if (reply.table_errors == nullptr || reply.table_errors->empty())
-    return call.Count(call.table(), TableResultOfError(error), elapsed);
-  for (const auto& [table, of_parts] : *reply.table_errors)
-    call.Count(table, TableResultOfError(std::max(error, of_parts)), elapsed);
+void Gateway::End(const Reply& reply, ErrorType error) {
+  gateway::GatewayCall::Outcome outcome{
+      .result = TableResultOfError(error),
+      .response_bytes = reply.response.body.size(),
+      .error = error == ErrorType::kNone ? absl::string_view() : ErrorName(error),
+      .request_id = reply.request_id};
+  if (reply.table_errors != nullptr) {
+    for (const auto& [table, of_parts] : *reply.table_errors)
+      outcome.tables.emplace_back(table, TableResultOfError(std::max(error, of_parts)));
+  }
+  reply.call->End(outcome);
 }
 
 // The server reports with 503 that it has no memory for a body. DynamoDB's word for overload is

@@ -118,7 +118,7 @@ class Gateway {
                                                      Reply& reply);
   void Finish(Reply& reply, absl::StatusOr<std::string> body);
   void Send(Reply& reply, ErrorType error);
-  static void Count(const Reply& reply, ErrorType error, Duration elapsed);
+  static void End(const Reply& reply, ErrorType error);
   HttpResponse Refusal(int status, absl::string_view reason);
   HttpHeaders CorsHeaders(const HttpRequest& request) const;
   Route& RouteOf(absl::string_view target);

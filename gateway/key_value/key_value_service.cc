@@ -156,9 +156,9 @@ class KeyValueService::Handler : public CallHandler {
     }
     const size_t number =
         parsed->subject.has_value() ? *parsed->subject : service_.calls_++ / kCallsPerWorkerTurn;
-    call_ = std::make_shared<ServedCall>(start_, std::move(arrival),
-                                         *service_.shards_[number % service_.shards_.size()]);
-    call_->Begin(message.size(), std::move(parsed->serve));
+    call_ =
+        std::make_shared<ServedCall>(start_, *service_.shards_[number % service_.shards_.size()]);
+    call_->Begin(std::move(arrival), std::move(parsed->serve));
   }
   void OnPeerFinished() override {
     if (!has_request_) Refuse("the call has no request");

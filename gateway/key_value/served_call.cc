@@ -13,8 +13,7 @@
 namespace ringleader::gateway {
 namespace {
 
-// The state of a stream. It includes one small message, so only larger ones count as unread.
-constexpr uint64_t kStreamBytes = 8 << 10;
+// A stream's charge includes one small message, so only larger ones count as unread.
 constexpr uint64_t kSmallMessageBytesMax = 4 << 10;
 // A stream's reads and waits repeat each second, and may be a little early.
 constexpr Duration kHeartbeatPauseMin = std::chrono::milliseconds(700);
@@ -67,40 +66,53 @@ absl::Status LibraryErrorOf(const absl::Status& refusal) {
 
 }  // namespace
 
-ServedCall::ServedCall(Start start, RequestAdmission::Arrival arrival, KeyValueShard& shard)
+ServedCall::ServedCall(Start start, KeyValueShard& shard)
     : start_(std::move(start)),
       shard_(shard),
       state_(shard.parts().state),
-      call_(std::make_shared<GatewayCall>(shard.parts().calls, std::move(arrival),
-                                          /*is_read=*/start_.kind != kWrite)),
-      stream_bytes_(shard.parts().calls->budget(), flow::ByteBudget::Use::kLasting),
       reader_(shard.parts().calls->budget(), start_.peer,
               [call = start_.call] { call->Cancel(); }) {
-  call_->Identify({.guard = start_.guard});
   ++(start_.kind == kStream ? state_->streams : state_->unary_calls);
 }
 
-absl::Status ServedCall::CheckMayBegin(uint64_t request_bytes) {
+absl::Status ServedCall::CheckMayBegin() const {
   if (state_->is_refusing) return ServerIsStopping();
   if (shard_.path().cluster_version() == 0)
     return absl::UnavailableError("The server does not know the cluster yet.");
-  if (start_.guard != nullptr) RETURN_IF_ERROR(start_.guard->Authenticate(kDataAction).status());
-  if (start_.kind != kStream || stream_bytes_.TryAdd(kStreamBytes + request_bytes))
-    return absl::OkStatus();
-  return absl::ResourceExhaustedError(
-      "The server has no memory left for watches and waiters. Use another, or raise its --memory.");
+  return start_.guard == nullptr ? absl::OkStatus()
+                                 : start_.guard->Authenticate(kDataAction).status();
 }
 
-void ServedCall::Begin(uint64_t request_bytes, Serve serve) {
-  if (const absl::Status status = CheckMayBegin(request_bytes); !status.ok()) return Finish(status);
-  auto start = [self = shared_from_this(), run = std::move(serve)](bool is_admitted, bool) mutable {
-    if (is_admitted)
-      return self->shard_.Post([self, now = std::move(run)]() mutable { now(self); });
-    self->Finish(self->call_->IsAbandoned()
-                     ? absl::DeadlineExceededError("The call has waited until its deadline.")
-                     : absl::ResourceExhaustedError("The server is overloaded with such calls."));
+absl::Status ServedCall::Refusal() const {
+  if (start_.kind == kStream) {
+    return absl::ResourceExhaustedError(
+        "The server has no memory left for watches and waiters. Use another, or raise its "
+        "--memory.");
+  }
+  return call_->IsAbandoned()
+             ? absl::DeadlineExceededError("The call has waited until its deadline.")
+             : absl::ResourceExhaustedError("The server is overloaded with such calls.");
+}
+
+void ServedCall::Begin(RequestAdmission::Arrival arrival, Serve serve) {
+  const absl::Status may_begin = CheckMayBegin();
+  if (start_.kind == kStream) arrival.body_bytes += kSmallMessageBytesMax;
+  auto handler = [self = shared_from_this(), may_begin, run = std::move(serve)](
+                     std::shared_ptr<GatewayCall> call, bool is_admitted) mutable {
+    self->call_ = std::move(call);
+    if (!may_begin.ok()) return self->Finish(may_begin);
+    if (!is_admitted) return self->Finish(self->Refusal());
+    self->shard_.Post([self, now = std::move(run)]() mutable { now(self); });
   };
-  start_.kind == kStream ? start(true, false) : call_->Admit(std::move(start));
+  GatewayCall::Run(
+      shard_.parts().calls,
+      {.protocol = "kv",
+       .arrival = std::move(arrival),
+       .identity = {.guard = start_.guard},
+       .policy = start_.kind == kStream ? CallPolicy::kLasting : CallPolicy::kThrottled,
+       .is_read = start_.kind != kWrite,
+       .is_queued = may_begin.ok()},
+      shard_.path().executor(), std::move(handler));
 }
 
 // All servers must compute the same id, so the formula may not change.
@@ -128,8 +140,6 @@ void ServedCall::NameWrite(data::v1::Request& write) {
 void ServedCall::Execute(data::v1::Request request, client::ResponseCallback done) {
   if (id_.attempt != 0 && serving::TableAccessOf(request) == serving::TableAccess::kWrite)
     NameWrite(request);
-  if (const absl::Status allowed = call_->Authorize(request); !allowed.ok())
-    return done(access::RefusalResponse(0, allowed));
   shard_.Execute(*call_, std::move(request), std::move(done));
 }
 
@@ -207,8 +217,8 @@ void ServedCall::Finish(const absl::Status& status) {
 
 void ServedCall::End(const absl::Status& status, uint64_t response_bytes) {
   if (std::exchange(has_ended_, true)) return;
-  call_->End(status.ok(), response_bytes);
-  stream_bytes_.Set(0);
+  const std::string error = status.ok() ? "" : absl::StatusCodeToString(status.code());
+  call_->End({TableResultOfCode(status.code()), response_bytes, error});
   Count(status.code());
   start_.call->Finish(status);
   if (on_end_) runtime().Post([self = shared_from_this()] { self->RunOnEnd(); });
@@ -217,12 +227,8 @@ void ServedCall::End(const absl::Status& status, uint64_t response_bytes) {
 // A stream counts with its first message.
 void ServedCall::Count(absl::StatusCode code) {
   if (std::exchange(is_counted_, true)) return;
-  const Duration elapsed = call_->Elapsed();
-  state_->metrics.Record(start_.kind, static_cast<size_t>(code), elapsed);
-  call_->Count(call_->table(), TableResultOfCode(code), elapsed);
-  if (start_.kind == kStream || elapsed < client::kSlowRequestMin) return;
-  call_->NoteSlow("kv", "", code == absl::StatusCode::kOk ? "" : absl::StatusCodeToString(code),
-                  elapsed);
+  state_->metrics.Record(start_.kind, static_cast<size_t>(code), call_->Elapsed());
+  call_->Count({.result = TableResultOfCode(code)});
 }
 
 bool ServedCall::Send(const google::protobuf::MessageLite& message) {

@@ -33,10 +33,10 @@ class ServedCall final : public client::BucketSender,
     Kind kind = kRead;
   };
 
-  ServedCall(Start start, RequestAdmission::Arrival arrival, KeyValueShard& shard);
+  ServedCall(Start start, KeyValueShard& shard);
 
   // Runs `serve` on the shard's executor once the call may start, or ends the call.
-  void Begin(uint64_t request_bytes, Serve serve);
+  void Begin(RequestAdmission::Arrival arrival, Serve serve);
   // Makes the writes of a request with a call id apply once. The writes of a batch are independent.
   // Otherwise each write follows a failed one, and at most one applies.
   template <typename Request>
@@ -93,7 +93,7 @@ class ServedCall final : public client::BucketSender,
   key_value::Runtime& runtime() const { return shard_.runtime(); }
 
  private:
-  absl::Status CheckMayBegin(uint64_t request_bytes);
+  absl::Status CheckMayBegin() const;
   void SetId(absl::string_view identity, uint32_t attempt, bool is_batch);
   void NameWrite(data::v1::Request& write);
   absl::Status AuthorizeSharedRead(const data::v1::Request& read, bool reveals);
@@ -101,14 +101,14 @@ class ServedCall final : public client::BucketSender,
                                                        bool sets_expiry) const;
   void CountUnread();
   void End(const absl::Status& status, uint64_t response_bytes = 0);
+  absl::Status Refusal() const;
   void Count(absl::StatusCode code);
   void RunOnEnd();
 
   const Start start_;
   KeyValueShard& shard_;
   const std::shared_ptr<KeyValueState> state_;
-  const std::shared_ptr<GatewayCall> call_;
-  flow::ByteBudget::Charge stream_bytes_;
+  std::shared_ptr<GatewayCall> call_;  // null until it is admitted or refused
   flow::ByteBudget::Reader reader_;
   Mutex unread_mutex_;                    // orders the counts of `reader_`
   std::atomic<bool> has_unread_ = false;  // `reader_` has ever counted any

@@ -104,6 +104,7 @@ struct Gateway::ClientThread : Thread {
                 owner.tasks_->census,
                 owner.tasks_->watcher,
                 door.activity(),
+                door.calls(),
                 owner.cluster_mode_,
                 std::bind_front(&Thread::VisitClients, this),
                 [this](const ScriptPool::Visitor& visit, Task done) {
@@ -113,7 +114,7 @@ struct Gateway::ClientThread : Thread {
                       std::move(done));
                 },
                 owner.port_};
-  Connections connections{server, door.workers(), door.calls()->budget()};
+  Connections connections{server, door.workers()};
 };
 
 Gateway::Gateway()
@@ -142,8 +143,7 @@ void Gateway::Attach(gateway::DataDoor& door, iam::Authenticator* authenticator,
   shared_.reset(new SharedState{
       .time = TimeBounds(door.clock()),
       .origin = random.Next(),
-      .pages = PageCache(gateway::BufferLimit(PageCache::kBytesMax, PageCache::kBytesMax / 16)),
-      .large_reads = std::make_shared<LargeReads>(door.calls()->budget())});
+      .pages = PageCache(gateway::BufferLimit(PageCache::kBytesMax, PageCache::kBytesMax / 16))});
   EventLoop& task_loop = *loops_.emplace_back(start_loop("redis-tasks"));
   tasks_.reset(new Tasks{{*this, task_loop, door, door.worker(0), random.Fork()}});
   client_threads_ = door.workers();
@@ -198,7 +198,7 @@ void Gateway::Drain() {
 void Gateway::Stop() {
   acceptor_ = nullptr;
   for (const auto& loop : loops_) loop->executor().Stop();
-  if (shared_ != nullptr) shared_->large_reads->Close();
+  if (!threads_.empty()) threads_[0]->server.calls->memory()->DropWaiting();
   for (const auto& thread : threads_) thread->connections.CloseAll();
 }
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/metrics/counters.h"
+#include "gateway/calls/gateway_call.h"
 #include "gateway/redis/execution/declined_batches.h"
 #include "gateway/redis/execution/key_forecast.h"
 #include "gateway/redis/execution/outbox.h"
@@ -65,9 +66,8 @@ struct Job {
   flow::DepartureFlag has_left;
   // It is set when the client has waited for a reply in vain, and may repeat the commands.
   flow::DepartureFlag has_given_up;
-  // Only a client's job waits for memory. It has the bytes of the client's large unsent replies.
-  std::optional<size_t> unsent_bytes;
-  size_t expected_bytes = 0;  // of its reply, if that is known to be large
+  std::shared_ptr<gateway::GatewayCall> call;  // only a client's job has one, and waits for memory
+  size_t expected_bytes = 0;                   // of its reply, if that is known to be large
   Instant submitted;
   absl::AnyInvocable<void(Job&)> done;
 
@@ -76,7 +76,6 @@ struct Job {
   size_t taken = 0;
   bool is_deferred = false;
   std::string output;
-  std::shared_ptr<LargeReads::Claim> claim;  // of a large output
   int final_database = 0;
   std::optional<Wait> wait;  // the last command found nothing, and its reply is that of a timeout
   std::vector<UsedKey> used;
@@ -92,7 +91,8 @@ struct Job {
   }
   // Discards the outcome of an earlier attempt.
   void ClearOutput() {
-    output.capacity() > LargeReads::kSmallBytesMax ? std::string().swap(output) : output.clear();
+    output.capacity() > gateway::CallMemory::kSmallBytesMax ? std::string().swap(output)
+                                                            : output.clear();
     wait.reset();
     outage = absl::OkStatus();
     final_database = database;

@@ -36,17 +36,16 @@ class KeysRun : public std::enable_shared_from_this<KeysRun> {
   void TakePage(const absl::StatusOr<Store::Page>& page) {
     const absl::Status status = page.ok() ? AddPageToList(*page, list_) : page.status();
     if (!status.ok()) return done_(status);
-    if (list_.bytes() <= LargeReads::kSmallBytesMax || claim_.TryGrow(list_.bytes()))
+    if (listing_.charge.TryCover(list_.bytes()))
       return page->cursor == 0 ? done_(list_.TakeReply(0)) : ReadPage(page->cursor);
     // A read that waits may hold nothing, so it frees its list and later begins again.
     std::ignore = std::exchange(list_, empty_);
-    claim_.Await(listing_.executor, [self = shared_from_this()] { self->ReadPage(0); });
+    listing_.charge.Await(listing_.executor, [self = shared_from_this()] { self->ReadPage(0); });
   }
 
   const Listing listing_;
   const KeyList empty_;
   Callback<std::string> done_;
-  LargeReads::Claim claim_{listing_.store.shared().large_reads, listing_.unsent_bytes};
   KeyList list_ = empty_;
 };
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "gateway/calls/call_memory.h"
 #include "gateway/redis/storage/store.h"
 #include "redis/commands/call.h"
 
@@ -53,10 +54,10 @@ struct Listing {
   int database = 0;
   const Arguments& arguments;
   int protocol = 2;
-  size_t unsent_bytes = 0;  // as in LargeReads::Claim
+  gateway::CallMemory::Charge& charge;
 };
 // Calls `done`, possibly at once, with the reply. A large KEYS waits for memory, which stays
-// claimed until `done` returns. INVALID_ARGUMENT: the command is malformed.
+// in the charge. INVALID_ARGUMENT: the command is malformed.
 void ListKeys(const Listing& listing, Callback<std::string> done);
 
 }  // namespace ringleader::redis

@@ -119,9 +119,10 @@ AttemptOptions Transaction::NextOptions() {
   AttemptOptions options{.keeps_registry = jobs_.front()->database == kMessageDatabase,
                          .valueless = ValuelessKeysOf(jobs_),
                          .keeps_digests = jobs_.front()->reports_keys};
-  if (jobs_.front()->unsent_bytes.has_value())
+  if (const auto& call = jobs_.front()->call) {
     options.claim_memory = [this](size_t bytes) { return ClaimMemory(bytes); };
-  options.has_claim = claim_.has_value();
+    options.has_claim = call->charge().result_bytes() != 0;
+  }
   if (!reservation_.has_value() && (conflicts_ > 0 || engine_.contended.Skips(Affinity()))) {
     const Duration age = WaiterElapsed(began_, engine_.clock.Now());
     priority_ = {engine_.store.RoughlyNow() - age / std::chrono::milliseconds(1),
@@ -274,11 +275,10 @@ absl::Status Transaction::CheckSize() {
   return ClaimMemory(bytes) ? keys_->CheckSize() : LacksMemory();
 }
 
+// The first job's call holds the memory of all.
 bool Transaction::ClaimMemory(size_t bytes) {
-  const std::optional<size_t>& unsent_bytes = jobs_.front()->unsent_bytes;
-  if (bytes <= LargeReads::kSmallBytesMax || !unsent_bytes.has_value()) return true;
-  if (!claim_.has_value()) claim_.emplace(engine_.store.shared().large_reads, *unsent_bytes);
-  return claim_->TryGrow(bytes);
+  const auto& call = jobs_.front()->call;
+  return call == nullptr || call->charge().TryCover(bytes);
 }
 
 // The memory is freed at once, because the tasks that are already queued may each read as much.
@@ -287,13 +287,14 @@ void Transaction::AwaitMemory() {
   keys_ = nullptr;
   for (const JobPtr& job : jobs_) job->ClearOutput();
   if (reservation_.has_value()) reservation_->End(/*releases=*/true);
+  gateway::CallMemory::Charge& charge = jobs_.front()->call->charge();
   // Jobs that are large only together need not wait.
   if (jobs_.size() > 1) {
     Halve();
-    claim_.reset();
+    charge.DropResults();
     return AttemptSoon();
   }
-  claim_->Await(engine_.executor, [self = shared_from_this()] {
+  charge.Await(engine_.executor, [self = shared_from_this()] {
     if (self->IsAbandoned(*self->jobs_.front())) return self->Fail(ClientHasLeft());
     self->began_ = self->engine_.clock.Now();
     self->RecheckWatches();
@@ -454,14 +455,7 @@ void Transaction::Finish(bool has_released) {
     const auto shared = std::make_shared<const data::v1::Timing>(*timing);
     for (const JobPtr& job : jobs_) job->timing = shared;
   }
-  for (const JobPtr& job : jobs_) {
-    job->queueing = engine_.store.last_queueing();
-    if (job->output.size() <= LargeReads::kSmallBytesMax || !job->unsent_bytes.has_value())
-      continue;
-    job->claim =
-        std::make_shared<LargeReads::Claim>(engine_.store.shared().large_reads, *job->unsent_bytes);
-    job->claim->HoldReply(job->output.size());
-  }
+  for (const JobPtr& job : jobs_) job->queueing = engine_.store.last_queueing();
   engine_.executor.Post(std::move(done_));
 }
 

@@ -81,7 +81,6 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   Instant began_;
   Priority priority_;
   std::optional<Reservation> reservation_;
-  std::optional<LargeReads::Claim> claim_;  // outlives the memory of `keys_`
   std::unique_ptr<WorkingSet> keys_;
   size_t job_ = 0;  // the position of the current command
   size_t command_ = 0;

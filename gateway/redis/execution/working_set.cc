@@ -345,15 +345,15 @@ bool WorkingSet::HoldWatches(const Watches& watches) {
 
 bool WorkingSet::ClaimMemory(size_t more_bytes) {
   const size_t bytes = read_bytes_ + keyspace_.cached_page_bytes() + more_bytes;
-  if (bytes <= LargeReads::kSmallBytesMax || options_.claim_memory == nullptr) return true;
+  if (bytes <= gateway::CallMemory::kSmallBytesMax || options_.claim_memory == nullptr) return true;
   has_claim_ = options_.claim_memory(bytes);
   return has_claim_;
 }
 
 absl::Status WorkingSet::ClaimDecoded(size_t memory_bytes) {
   if (memory_bytes > TransactionMemoryBytesMax()) return TooMuchMemory();
-  const size_t bytes = memory_bytes / LargeReads::kCopiesOfRunningRead;
-  if (bytes > LargeReads::kSmallBytesMax && options_.claim_memory != nullptr &&
+  const size_t bytes = memory_bytes / gateway::CallMemory::kCopiesOfResults;
+  if (bytes > gateway::CallMemory::kSmallBytesMax && options_.claim_memory != nullptr &&
       !options_.claim_memory(bytes)) {
     return LacksMemory();
   }

@@ -140,8 +140,6 @@ struct ServerCounters {
   std::shared_ptr<ConnectionPacer> pacer;  // null without a listener
   StripedCounter dropped_connections;      // for their number or their memory
   std::atomic<int64_t> held_bytes{0};  // of all connections, as their threads have published them
-  // These two are shared by the RequestTurns of all threads.
-  std::atomic<bool> is_turn_taken{false};
   std::atomic<int64_t> turn_waiters{0};
 
   std::atomic<uint64_t> name_changes{0};  // rises when a named connection appears or ends
@@ -178,6 +176,7 @@ struct Server {
   Census& census;
   KeyWatcher& watcher;
   serving::Activity& activity;
+  std::shared_ptr<gateway::CallPath> calls;
   const ClusterMode& cluster_mode;
   // Visits the connections of all threads, one thread at a time, and then runs `done` on this one.
   // The connection with the id `caller` is closed only after its reply.

@@ -17,6 +17,9 @@ constexpr size_t kPendingBytesMax = 1 << 20;
 constexpr size_t kStrangerBytesMax = 16 << 10;
 constexpr size_t kAllConnectionsBytesMax = 256 << 20;
 constexpr size_t kPublishedBytesStep = 256 << 10;
+// A connection needs no turn while its requests have at most this many bytes.
+constexpr size_t kUnqueuedBytesMax = 64 << 10;
+constexpr Duration kTurnReviewPeriod = std::chrono::milliseconds(100);
 constexpr Duration kDrainReadingMax = std::chrono::seconds(2);
 constexpr Duration kLoginTimeMax = std::chrono::seconds(30);
 // The ids of a gateway count up from a random number below this. They are therefore unique in the
@@ -59,6 +62,12 @@ class Connections::Connection : public std::enable_shared_from_this<Connection> 
   bool IsDrained() const;
   // Returns false while a large request has to wait for its turn.
   bool HasTurn(bool is_backed_up);
+  void AwaitTurn();
+  void ReviewTurn(const Instant& began);
+  void EndTurn();
+  size_t request_bytes() const {
+    return parser_.buffered_bytes() + session_->pending_bytes() + session_->multi_bytes();
+  }
   void Write();
   // Counts large replies in the budget, which cuts the connection if they stay unread.
   void CountUnread(size_t bytes);
@@ -69,7 +78,9 @@ class Connections::Connection : public std::enable_shared_from_this<Connection> 
   RequestParser parser_{kStrangerBytesMax};
   std::shared_ptr<Session> session_;  // null until the first bytes show whether TLS is in use
   std::string last_words_;            // a protocol error, which follows all other replies
-  size_t writing_bytes_ = 0;
+  gateway::CallMemory::Charge turn_{owner_.server_.calls->memory(), gateway::CallPolicy::kAlone};
+  enum class Turn : uint8_t { kNone, kAwaited, kReading, kRunning } turn_state_ = Turn::kNone;
+  TimerId turn_timer_ = 0;
   std::optional<flow::ByteBudget::Reader> reader_;
   size_t unread_bytes_ = 0;  // that `reader_` counts
   size_t held_bytes_ = 0;    // its part of the owner's sum
@@ -155,38 +166,84 @@ void Connections::Connection::Advance() {
   const size_t unsent_max = is_admitted()
                                 ? gateway::BufferLimit(kReplyBytesMax, kPipelineRepliesBytesMax)
                                 : kStrangerBytesMax;
-  if (writing_bytes_ < unsent_max) session_->Run(unsent_max - writing_bytes_);
+  if (session_->writing_bytes() < unsent_max) session_->Run(unsent_max - session_->writing_bytes());
   // Nothing is popped for a client that is known to have left.
   if (has_input_ended_) session_->NoteDeparture();
   if (session_->is_blocked() && (has_input_ended_ || owner_.is_draining_)) session_->Quit();
   const bool is_over =
       session_->has_quit() || (has_input_ended_ && session_->is_idle()) || IsDrained();
   if (is_over) session_->output() += std::exchange(last_words_, {});
-  if (writing_bytes_ == 0 && !session_->output().empty()) Write();
-  if (is_over && writing_bytes_ == 0) return Close();
+  if (session_->writing_bytes() == 0 && !session_->output().empty()) Write();
+  if (is_over && session_->writing_bytes() == 0) return Close();
   const size_t pending_max = is_admitted() ? kPendingBytesMax : kStrangerBytesMax;
   // Many clients send a whole pipeline before they read a reply. If the gateway stopped reading
   // from one whose replies have piled up, both would wait forever. The memory limit bounds this.
-  const bool is_backed_up = writing_bytes_ + session_->output().size() >= unsent_max;
+  const bool is_backed_up = session_->writing_bytes() + session_->output().size() >= unsent_max;
   const bool has_room = HasTurn(is_backed_up) && (session_->pending_bytes() < pending_max ||
                                                   (is_backed_up && is_admitted()));
   if (!is_reading_ && !has_input_ended_ && !is_over && has_room && !owner_.has_stopped_reading_)
     Read();
-  const size_t held = parser_.buffered_bytes() + session_->held_bytes() + writing_bytes_;
+  const size_t held = parser_.buffered_bytes() + session_->held_bytes() + session_->writing_bytes();
   owner_.held_bytes_ += held - std::exchange(held_bytes_, held);
-  CountUnread(writing_bytes_ + session_->output().size());
+  CountUnread(session_->writing_bytes() + session_->output().size());
   if (unread_bytes_ != 0) reader_->MakeRoom();
   owner_.EnforceMemoryLimit();
 }
 
 bool Connections::Connection::HasTurn(bool is_backed_up) {
-  return owner_.turns_.MayRead(
-      id_, {.bytes = parser_.buffered_bytes() + session_->pending_bytes() + session_->multi_bytes(),
-            .awaited_bytes = parser_.awaited_bytes(),
-            .running_bytes = session_->running_bytes(),
-            .is_idle = session_->is_idle(),
-            .is_reading = is_reading_,
-            .is_exempt = is_backed_up || session_->is_blocked() || !is_admitted()});
+  const size_t wanted_bytes = request_bytes() + parser_.awaited_bytes();
+  // A connection that waits for its client, or for another one, has to be read.
+  const bool is_free =
+      is_backed_up || session_->is_blocked() || !is_admitted() || !owner_.IsCrowded();
+  const bool is_idle = session_->is_idle();
+  if (turn_state_ == Turn::kReading && !is_idle) turn_state_ = Turn::kRunning;
+  if (is_free || (turn_state_ == Turn::kRunning && is_idle) ||
+      wanted_bytes + session_->running_bytes() <= kUnqueuedBytesMax)
+    EndTurn();
+  if (is_free || wanted_bytes <= kUnqueuedBytesMax) return true;
+  if (turn_state_ == Turn::kNone && is_idle && !is_reading_) AwaitTurn();
+  return turn_state_ == Turn::kReading;
+}
+
+void Connections::Connection::AwaitTurn() {
+  Server& server = owner_.server_;
+  const auto begin = [self = shared_from_this(), &server] {
+    self->turn_state_ = Turn::kReading;
+    self->is_closed_ ? self->EndTurn() : self->ReviewTurn(server.engine.clock.Now());
+  };
+  if (turn_.TryCover(kUnqueuedBytesMax)) return begin();
+  turn_state_ = Turn::kAwaited;
+  ++server.counters.turn_waiters;
+  turn_.Await(server.engine.executor, [self = shared_from_this(), &server, begin] {
+    --server.counters.turn_waiters;
+    begin();
+    self->Advance();
+  });
+}
+
+// While others wait, a client must send as fast as ByteBudget requires it to read.
+void Connections::Connection::ReviewTurn(const Instant& began) {
+  Engine& engine = owner_.server_.engine;
+  turn_timer_ = engine.executor.PostAfter(kTurnReviewPeriod, [self = shared_from_this(), began] {
+    using flow::ByteBudget;
+    const Server& server = self->owner_.server_;
+    const size_t bytes = self->request_bytes();
+    const bool is_crowded = self->owner_.IsCrowded();
+    const bool is_stalled =
+        self->turn_state_ == Turn::kReading && server.counters.turn_waiters > 0 &&
+        WaiterElapsed(began, server.engine.clock.Now()) >=
+            ByteBudget::kStallMin + ByteBudget::kStallPerMiB * static_cast<int64_t>(bytes >> 20);
+    if (is_crowded && !is_stalled) return self->ReviewTurn(began);
+    self->EndTurn();
+    if (is_crowded && bytes > ByteBudget::kLightClientBytesMax) self->Evict();
+  });
+}
+
+void Connections::Connection::EndTurn() {
+  if (turn_state_ == Turn::kNone || turn_state_ == Turn::kAwaited) return;
+  turn_state_ = Turn::kNone;
+  owner_.server_.engine.executor.Cancel(turn_timer_);
+  turn_.Release();
 }
 
 void Connections::Connection::CountUnread(size_t bytes) {
@@ -202,6 +259,7 @@ void Connections::Connection::CountUnread(size_t bytes) {
                     });
   }
   reader_->Set(bytes);
+  if (bytes < unread_bytes_) owner_.server_.calls->memory()->GrantWaiting();
   owner_.unread_bytes_ += bytes - std::exchange(unread_bytes_, bytes);
 }
 
@@ -214,12 +272,10 @@ void Connections::Connection::Evict() {
 
 void Connections::Connection::Write() {
   std::string bytes = session_->BeginWrite();
-  writing_bytes_ = bytes.size();
-  owner_.server_.counters.sent_bytes.Add(writing_bytes_);
+  owner_.server_.counters.sent_bytes.Add(bytes.size());
   stream_->Write(std::move(bytes), [self = shared_from_this()](bool is_written) {
-    self->writing_bytes_ = 0;
-    self->CountUnread(0);
     self->session_->EndWrite();
+    self->CountUnread(0);
     is_written ? self->Advance() : self->Close();
   });
 }
@@ -236,21 +292,18 @@ void Connections::Connection::Close() {
   CountUnread(0);
   owner_.held_bytes_ -= held_bytes_;
   owner_.PublishHeldBytes();
-  owner_.turns_.Remove(id_);
+  EndTurn();
   owner_.connections_.erase(id_);
   --owner_.server_.counters.connections;
   if (const auto& pacer = owner_.server_.counters.pacer) pacer->NoteClosed();
 }
 
-Connections::Connections(Server& server, size_t threads, std::shared_ptr<flow::ByteBudget> budget)
-    : server_(server),
-      threads_(threads),
-      budget_(std::move(budget)),
-      // The copy of the pointer keeps a connection alive while it closes.
-      turns_(
-          server, AllConnectionsBytesMax() / 4,
-          [this](uint64_t id) { std::shared_ptr(connections_.at(id))->Advance(); },
-          [this](uint64_t id) { std::shared_ptr(connections_.at(id))->Evict(); }) {}
+Connections::Connections(Server& server, size_t threads)
+    : server_(server), threads_(threads), budget_(server.calls->budget()) {}
+
+bool Connections::IsCrowded() const {
+  return std::cmp_greater(server_.counters.held_bytes.load(), AllConnectionsBytesMax() / 4);
+}
 
 void Connections::Add(std::shared_ptr<Stream> stream) {
   if (++server_.counters.connections > server_.connections_max()) {

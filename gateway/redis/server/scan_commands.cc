@@ -87,7 +87,7 @@ void EraseKeys(Store& store, int database, const std::string& prefix, size_t cou
 absl::Status RunListKeys(const ServerCallPtr& call) {
   RETURN_IF_ERROR(call->Authorize(Action::kRead));
   ListKeys({call->server.engine.store, call->server.engine.executor, call->client.database,
-            call->arguments, call->client.protocol, call->unsent_bytes},
+            call->arguments, call->client.protocol, call->call->charge()},
            [call](absl::StatusOr<std::string> reply) { call->done(std::move(reply)); });
   return absl::OkStatus();
 }

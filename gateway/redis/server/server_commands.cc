@@ -60,8 +60,8 @@ void PrepareAndSubmit(Server& server, const ClientState& client, JobPtr job, siz
         });
   };
   const Request& request = job->requests[at];
-  RunServerCommand(*request.command,
-                   ServerCallPtr(new ServerCall{server, client, request.arguments, done}));
+  RunServerCommand(*request.command, ServerCallPtr(new ServerCall{server, client, request.arguments,
+                                                                  done, job->call}));
 }
 
 }  // namespace ringleader::redis

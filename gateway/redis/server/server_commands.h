@@ -17,7 +17,7 @@ struct ServerCall {
   Arguments arguments;
   // Takes the reply, or the error that is the reply. It may be called at once.
   Callback<std::string> done;
-  size_t unsent_bytes = 0;  // of the client's large replies
+  std::shared_ptr<gateway::GatewayCall> call;
   std::string output = {};
   ReplyWriter reply{output, client.protocol};
 

@@ -85,12 +85,12 @@ void Session::Run(size_t output_bytes_max) {
     BeginCommand();
     const absl::Status status = Dispatch(TakePending());
     if (!status.ok()) Refuse(status);
+    if (is_muted_) std::string().swap(discarded_);
   }
   RecordLatency();
 }
 
 void Session::BeginCommand() {
-  if (is_muted_) std::string().swap(discarded_);
   is_muted_ = client_.reply_mode != ReplyMode::kOn;
   if (client_.reply_mode == ReplyMode::kSkipsNext) client_.reply_mode = ReplyMode::kOn;
   if (tracked_ != nullptr && !multi_.has_value())
@@ -158,6 +158,7 @@ void Session::Resume(const absl::Status& status) {
   if (!status.ok()) Refuse(status);
   is_waiting_ = false;
   running_bytes_ = 0;
+  if (is_muted_) std::string().swap(discarded_);
   RecordLatency();
   resumed_();
 }
@@ -218,21 +219,31 @@ absl::Status Session::Dispatch(Arguments arguments) {
 void Session::StartServerCommand(Request request) {
   is_waiting_ = true;
   running_bytes_ = BytesOf(request.arguments);
-  const Command& command = *request.command;
-  auto done = [self = shared_from_this(), &command](absl::StatusOr<std::string> reply) {
-    std::string& replies = self->replies();
-    const size_t bytes = reply.ok() ? reply->size() : 0;
-    if (reply.ok()) replies.empty() ? replies = std::move(*reply) : replies += *reply;
-    if (bytes > LargeReads::kSmallBytesMax) self->ClaimReply(bytes, /*is_final=*/true);
-    self->server_.engine.executor.Post([self, &command, status = reply.status()] {
-      self->tally_.Count(command);
-      NoteIfSlow(self->server_, self->client_, {&command, {""}}, self->began_, nullptr);
-      self->Resume(status);
-    });
-  };
-  RunServerCommand(
-      command, ServerCallPtr(new ServerCall{server_, client_, std::move(request.arguments), done,
-                                            claims_.bytes()}));
+  RunCall([this, &request](const std::shared_ptr<gateway::GatewayCall>& call, bool) {
+    const Command& command = *request.command;
+    auto done = [self = shared_from_this(), &command, call](absl::StatusOr<std::string> reply) {
+      std::string& replies = self->replies();
+      if (reply.ok()) replies.empty() ? replies = std::move(*reply) : replies += *reply;
+      self->server_.engine.executor.Post([self, &command, call, status = reply.status()] {
+        self->tally_.Count(command);
+        NoteIfSlow(self->server_, self->client_, {&command, {""}}, self->began_, nullptr);
+        self->Resume(status);
+        call->End({});
+      });
+    };
+    RunServerCommand(command, ServerCallPtr(new ServerCall{
+                                  server_, client_, std::move(request.arguments), done, call}));
+  });
+}
+
+// A waiting call starts at once, because the connection's later commands wait in its socket. The
+// connection counts the bytes of the requests, and CommandTally counts each command.
+void Session::RunCall(gateway::GatewayCall::Handler start) {
+  gateway::GatewayCall::Run(server_.calls,
+                            {.policy = gateway::CallPolicy::kWaiting,
+                             .is_counted = false,
+                             .unread_bytes = writing_bytes_ + output_.size()},
+                            server_.engine.executor, std::move(start));
 }
 
 bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
@@ -275,7 +286,7 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
     reply.Error(ReplyTooLarge().message());
   }
   if (const size_t bytes = replies().size() - reply_at;
-      bytes > LargeReads::kSmallBytesMax && has_key && !ClaimReply(bytes)) {
+      bytes > gateway::CallMemory::kSmallBytesMax && has_key && !HasRoomForReply(bytes)) {
     reply.Reset();
     replies().shrink_to_fit();
     return false;
@@ -289,26 +300,19 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
   return true;
 }
 
-bool Session::ClaimReply(size_t bytes, bool is_final) {
-  auto claim = std::make_shared<LargeReads::Claim>(server_.engine.store.shared().large_reads,
-                                                   claims_.bytes());
-  if (!is_final && !claim->TryGrow(bytes)) {
-    refused_bytes_ = bytes;
-    return false;
-  }
-  claim->HoldReply(bytes);
-  KeepClaim(std::move(claim), bytes);
-  return true;
+bool Session::HasRoomForReply(size_t bytes) {
+  gateway::CallMemory::Charge charge(server_.calls->memory(), gateway::CallPolicy::kWaiting,
+                                     writing_bytes_ + replies().size() - bytes);
+  if (charge.TryCover(bytes)) return true;
+  refused_bytes_ = bytes;
+  return false;
 }
 
-void Session::KeepClaim(std::shared_ptr<LargeReads::Claim> claim, size_t bytes) {
-  if (is_muted_) return std::string().swap(discarded_);
-  claims_.Keep(std::move(claim), bytes);
-}
-
-void Session::DropReplies() {
-  std::string().swap(output_);
-  claims_ = {};
+std::string Session::BeginWrite() {
+  std::string bytes =
+      subscriptions_ == nullptr ? std::exchange(output_, {}) : subscriptions_->TakeOutput();
+  writing_bytes_ = bytes.size();
+  return bytes;
 }
 
 // Only a read that goes alone can bring a lease, but a pipeline of such reads would be slow. After
@@ -386,15 +390,22 @@ void Session::Submit(Job job) {
   job.touches_keys = client_.touches_keys || std::ranges::any_of(job.requests, IsTouch);
   const auto writes = [](const Request& each) { return each.command->Has(kWrites); };
   if (is_tracking() && std::ranges::any_of(job.requests, writes)) tracked_->BeginWrites();
-  job.unsent_bytes = claims_.bytes();
   job.expected_bytes = std::exchange(refused_bytes_, 0);
   job.submitted = began_;
   // If the awaited job was only slow, the client may still be reading, and the rest runs too.
   if (!*has_given_up_) job.has_given_up = has_given_up_;
-  job.done = [self = shared_from_this()](Job& ended) { self->JobEnded(ended); };
-  const auto shared = std::make_shared<Job>(std::move(job));
-  WhenRoomFor(server_.engine, *shared,
-              [this, shared] { PrepareAndSubmit(server_, client_, shared); });
+  // The call's charge covers the replies until the connection has counted them as unread.
+  job.done = [self = shared_from_this()](Job& ended) {
+    const std::shared_ptr<gateway::GatewayCall> call = ended.call;
+    self->JobEnded(ended);
+    call->End({});
+  };
+  RunCall([this, &job](std::shared_ptr<gateway::GatewayCall> call, bool) {
+    job.call = std::move(call);
+    const auto shared = std::make_shared<Job>(std::move(job));
+    WhenRoomFor(server_.engine, *shared,
+                [this, shared] { PrepareAndSubmit(server_, client_, shared); });
+  });
 }
 
 void Session::JobEnded(Job& job) {
@@ -417,10 +428,8 @@ void Session::JobEnded(Job& job) {
   for (; job.requests.size() > job.taken; job.requests.pop_back())
     GiveBack(std::move(job.requests.back().arguments));
   CountCommandsOf(job);
-  if (!job.wait.has_value()) {
+  if (!job.wait.has_value())
     replies().empty() ? replies() = std::move(job.output) : replies() += job.output;
-    if (job.claim != nullptr) KeepClaim(std::move(job.claim), reply_bytes);
-  }
   if (is_tracking()) {
     for (const UsedKey& used : job.used) tracked_->Note(used);
     tracked_->EndWrites();

@@ -19,7 +19,6 @@
 #include "gateway/redis/server/command_tally.h"
 #include "gateway/redis/server/multi_queue.h"
 #include "gateway/redis/server/redirects.h"
-#include "gateway/redis/server/reply_claims.h"
 #include "gateway/redis/server/script_gathering.h"
 #include "gateway/redis/server/subscriptions.h"
 #include "gateway/redis/server/tracked_keys.h"
@@ -53,14 +52,12 @@ class Session : public std::enable_shared_from_this<Session> {
   bool is_spared() const { return client_.is_spared; }
   // The replies that the connection has not taken yet.
   std::string& output() { return output_; }
-  // Returns the next bytes to write. Large replies keep their claims until EndWrite.
-  std::string BeginWrite() {
-    claims_.BeginWrite();
-    return subscriptions_ == nullptr ? std::exchange(output_, {}) : subscriptions_->TakeOutput();
-  }
-  void EndWrite() { claims_.EndWrite(); }
+  // Returns the next bytes to write, which count as unread until EndWrite.
+  std::string BeginWrite();
+  void EndWrite() { writing_bytes_ = 0; }
+  size_t writing_bytes() const { return writing_bytes_; }
   // Reports that no further reply will be written.
-  void DropReplies();
+  void DropReplies() { std::string().swap(output_); }
   bool is_idle() const { return !is_waiting_ && pending_.empty(); }
   bool is_in_multi() const { return multi_.has_value(); }
   bool is_blocked() const { return blocked_ != nullptr && blocked_->is_asleep(); }
@@ -93,10 +90,10 @@ class Session : public std::enable_shared_from_this<Session> {
   // may have expired or lacks pages, or if the reply has to wait for memory, which needs a
   // transaction.
   bool RunAlone(const Request& request, std::optional<Slot> slot);
-  // Claims the memory of a large reply that has been written. Returns false if it has to wait.
-  // A reply that `is_final` does not wait.
-  bool ClaimReply(size_t bytes, bool is_final = false);
-  void KeepClaim(std::shared_ptr<LargeReads::Claim> claim, size_t bytes);
+  // Returns whether the last `bytes` of the replies may stay. Otherwise their command has to wait.
+  bool HasRoomForReply(size_t bytes);
+  // Runs the next commands as one call of the gateway, which `start` must end after their replies.
+  void RunCall(gateway::GatewayCall::Handler start);
   void ReadOneKey(Request request);
   void SubmitPipeline(Request first);
   void Submit(Job job);
@@ -130,7 +127,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::deque<Arguments> pending_;
   std::string output_;
   std::string discarded_;
-  ReplyClaims claims_;
+  size_t writing_bytes_ = 0;
   size_t refused_bytes_ = 0;  // of the reply for which the next job has to wait
   CommandTally tally_{server_.counters, client_};
   std::optional<MultiQueue> multi_;

@@ -18,7 +18,7 @@ inline bool IsConflict(const absl::Status& status) {
   return status.message() == Conflict().message();
 }
 
-// Ends an attempt that has to wait for memory (large_reads.h). No client gets this error.
+// Ends an attempt that has to wait for memory (call_memory.h). No client gets this error.
 inline absl::Status LacksMemory() {
   return absl::ResourceExhaustedError("TRYAGAIN the gateway is busy with other large reads");
 }

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <memory>
 
-#include "gateway/redis/storage/large_reads.h"
 #include "gateway/redis/storage/recency.h"
 #include "gateway/redis/storage/room.h"
 #include "gateway/redis/storage/time_bounds.h"
@@ -79,7 +78,6 @@ struct SharedState {
   uint64_t origin = 0;  // random; the names of its messages and the ids of its clients use it
   LargeKeys large_keys = {};
   PageCache pages = PageCache();
-  std::shared_ptr<LargeReads> large_reads = {};
   Recency recency = {};
   std::array<DatabaseState, kMessageDatabase + 1> databases = {};
   std::atomic<uint32_t> events{0};           // notify-keyspace-events

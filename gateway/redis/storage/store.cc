@@ -8,6 +8,7 @@
 #include "client/protocol/transactions.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
+#include "gateway/calls/call_memory.h"
 #include "gateway/data/data_door.h"
 #include "gateway/redis/storage/staged_pages.h"
 #include "gateway/workers/buffer_limits.h"
@@ -136,7 +137,7 @@ void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest req
 void Store::Deliver(Response response, const Instant& sent, bool may_drop, Answered done) {
   size_t bytes = response.item().size();
   for (const Response& result : response.results()) bytes += result.item().size();
-  if (!may_drop || bytes <= LargeReads::kSmallBytesMax) {
+  if (!may_drop || bytes <= gateway::CallMemory::kSmallBytesMax) {
     bytes = 0;
   } else if (delivered_bytes_ < gateway::BufferLimit(32 << 20, 4 << 20)) {
     delivered_bytes_ += bytes;

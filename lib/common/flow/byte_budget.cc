@@ -88,7 +88,10 @@ void ByteBudget::SetUnread(Reader& reader, uint64_t bytes) {
 void ByteBudget::Move(Reader& reader, uint64_t bytes) {
   const uint64_t before = std::exchange(reader.bytes_, bytes);
   const auto client = clients_.try_emplace(reader.client_).first;
-  client->second.bytes += bytes - before;
+  uint64_t& own = client->second.bytes;
+  unread_by_[own > kLightClientBytesMax ? 1 : 0] -= own;
+  own += bytes - before;
+  unread_by_[own > kLightClientBytesMax ? 1 : 0] += own;
   HeldFor(Use::kUnread) += bytes - before;
   if (before != 0 && bytes > before) return;
   client->second.readers.erase(reader.place_);

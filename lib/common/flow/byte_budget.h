@@ -102,6 +102,8 @@ class ByteBudget {
   bool IsFull() const { return held() >= bytes_max_; }
   uint64_t held() const { return held(Use::kWork) + held(Use::kLasting) + held(Use::kUnread); }
   uint64_t held(Use use) const { return held_[static_cast<size_t>(use)]; }
+  // Returns the unread bytes of the heavy clients, or of the light ones.
+  uint64_t unread_by(bool heavy) const { return unread_by_[heavy ? 1 : 0]; }
   uint64_t bytes_max() const { return bytes_max_; }
   uint64_t cut_streams() const { return cut_streams_; }
 
@@ -121,6 +123,7 @@ class ByteBudget {
   const uint64_t bytes_max_;
   const Clock& clock_;
   std::array<std::atomic<uint64_t>, 3> held_{};
+  std::array<std::atomic<uint64_t>, 2> unread_by_{};
   std::atomic<uint64_t> cut_streams_{0};
 
   Mutex mutex_;

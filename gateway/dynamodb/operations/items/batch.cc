@@ -66,10 +66,14 @@ void Batch::SendMore() {
     call_->backend.RunAuthorized(std::move(entry.request), is_consistent, done);
   }
   is_sending_ = false;
-  if (in_flight_ == 0) call_->reply(Body());
+  // A full batch does not keep its items while it waits for others, which it could not return.
+  if (in_flight_ != 0 && !IsFull()) return;
+  has_replied_ = true;
+  call_->reply(Body());
 }
 
 void Batch::Received(Entry& entry, const absl::StatusOr<data::v1::Response>& response) {
+  if (has_replied_) return;
   --in_flight_;
   const ErrorType error = TypeOf(response.status());
   call_->NoteOutcome(tables()[entry.table].name, error);
@@ -84,7 +88,7 @@ void Batch::Received(Entry& entry, const absl::StatusOr<data::v1::Response>& res
   SendMore();
 }
 
-absl::StatusOr<std::string> Batch::Body() const {
+absl::StatusOr<std::string> Batch::Body() {
   RETURN_IF_ERROR(failure_);
   if (std::none_of(entries_.begin(), entries_.end(),
                    [](const Entry& entry) { return entry.is_processed; })) {

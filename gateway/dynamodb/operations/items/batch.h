@@ -44,7 +44,7 @@ class Batch : public std::enable_shared_from_this<Batch> {
   // Returns whether the remaining entries are to be left unprocessed.
   virtual bool IsFull() const { return false; }
   // Writes the members of the response, except ConsumedCapacity.
-  virtual void WriteResults(JsonWriter& json) const = 0;
+  virtual void WriteResults(JsonWriter& json) = 0;
 
   // Adds an entry unless another one has the same key.
   absl::Status Add(Entry entry, const model::Item& key);
@@ -58,7 +58,7 @@ class Batch : public std::enable_shared_from_this<Batch> {
   void FindTables(size_t table);
   void SendMore();
   void Received(Entry& entry, const absl::StatusOr<data::v1::Response>& response);
-  absl::StatusOr<std::string> Body() const;
+  absl::StatusOr<std::string> Body();
 
   const CallPtr call_;
   std::vector<ConsumedCapacity> capacities_;  // by table
@@ -67,6 +67,7 @@ class Batch : public std::enable_shared_from_this<Batch> {
   size_t next_ = 0;
   size_t in_flight_ = 0;
   bool is_sending_ = false;
+  bool has_replied_ = false;
   absl::Status failure_;  // fails the call
   absl::Status refusal_;  // fails the call only if no entry was processed
 };

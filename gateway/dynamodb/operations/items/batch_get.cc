@@ -66,10 +66,9 @@ class GetBatch : public Batch {
         item = projection->Apply(item);
       const size_t bytes = model::ItemBytes(item);
       // An item is held as JSON, and again in the response. Without room for it, the batch returns
-      // the items that it has.
-      is_full_ = is_full_ || response_bytes_ + bytes > kBatchResponseBytesMax ||
-                 (response_bytes_ != 0 && !backend_.Hold(2 * bytes));
-      if (is_full_) return absl::OkStatus();
+      // the items that it has, or else this one.
+      is_full_ = response_bytes_ + bytes > kBatchResponseBytesMax || !backend_.Hold(2 * bytes);
+      if (is_full_ && response_bytes_ != 0) return absl::OkStatus();
       response_bytes_ += bytes;
       model::AppendJson(item, &items_[entry.table].emplace_back());
     }
@@ -81,11 +80,11 @@ class GetBatch : public Batch {
 
   bool IsFull() const override { return is_full_; }
 
-  void WriteResults(JsonWriter& json) const override {
+  void WriteResults(JsonWriter& json) override {
     json.Object("Responses");
     for (size_t table = 0; table < tables().size(); ++table) {
       json.Array(tables()[table].name);
-      for (const std::string& item : items_[table]) json.Raw(item);
+      for (const std::string& item : std::exchange(items_[table], {})) json.Raw(item);
       json.End();
     }
     json.End().Object("UnprocessedKeys");

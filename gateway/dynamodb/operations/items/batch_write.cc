@@ -68,7 +68,7 @@ class WriteBatch : public Batch {
     return absl::OkStatus();
   }
 
-  void WriteResults(JsonWriter& json) const override {
+  void WriteResults(JsonWriter& json) override {
     json.Object("UnprocessedItems");
     for (size_t table = 0; table < tables().size(); ++table) {
       const std::vector<const Field*> writes = Unprocessed(table);
