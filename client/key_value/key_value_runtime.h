@@ -65,7 +65,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // Any thread may call these, also after the connection has closed. Post then returns false.
   bool Post(Task task);
   // Its time of day is the cluster's.
-  const Clock& clock() const { return clock_; }
+  const ClusterClock& clock() const { return clock_; }
+  ClusterClock& clock() { return clock_; }
   const std::string& name() const { return name_; }
   // Returns a future that is true after the delay, or false once the connection closes.
   Future<bool> Pause(Duration delay);
