@@ -8,7 +8,6 @@
 #include "common/net/address.h"
 #include "common/probes/mutants.h"
 #include "coordinator/metadata/former_addresses.h"
-#include "jobs/regions/backdated.h"
 #include "jobs/runner/record_keys.h"
 #include "ringleader/backup/v1/job.pb.h"
 
@@ -134,16 +133,6 @@ std::optional<v1::Command> Relocation::CommandToHoldJobs() const {
   v1::JobRecord& moved = *command.mutable_change_jobs()->add_records();
   moved.set_key(jobs::kMovedKey);
   moved.set_value(formation_.members().former_address());
-  // The copy may be a reset region, whose replicas cannot store this start while the jobs wait. A
-  // start that the copied records hold is from before the copy.
-  for (const auto& [key, record] : records) {
-    v1::ReplicaLinks links;
-    if (!key.starts_with(jobs::kLinksKeyPrefix) || !links.ParseFromString(record.value())) continue;
-    links.clear_is_unconfirmed_start();
-    regions::NoteStart(start_.wall_us(), start_.Uptime(), links);
-    v1::JobRecord& changed = *command.mutable_change_jobs()->add_records() = record;
-    changed.set_value(links.SerializeAsString());
-  }
   return command;
 }
 

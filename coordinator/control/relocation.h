@@ -23,7 +23,6 @@
 
 #include "coordinator/bootstrap/formation.h"
 #include "coordinator/control/director.h"
-#include "jobs/runner/process_start.h"
 
 namespace ringleader::coordinator {
 
@@ -54,7 +53,6 @@ class Relocation {
   MetadataStore& store_;
   Formation& formation_;
   const Clock& clock_;
-  const jobs::ProcessStart start_{clock_};
   const std::string directory_;
   const std::function<void(const absl::Status&)> failed_;
   std::optional<Instant> leads_since_;

@@ -10,14 +10,11 @@ namespace ringleader::regions {
 
 // A reset without the memory precedes the start of the process, and one with the memory keeps the
 // stored time. A process that has not run long enough to reach that time started with a slow clock.
-void NoteStart(int64_t started_us, Duration uptime, v1::ReplicaLinks& links) {
+int64_t EarliestReset(int64_t confirmed_us, int64_t started_us, Duration uptime) {
   const int64_t uptime_us = uptime / std::chrono::microseconds(1);
   const int64_t reached_us = started_us + uptime_us + uptime_us / 100;  // with 1% for drift
-  const bool is_slow = reached_us < links.confirmed_us() - kNodeClockMarginMicros;
-  const bool keeps_first = links.is_unconfirmed_start() && !MUTANT("restart-forgets-reset");
-  if (!is_slow && (keeps_first || started_us <= links.confirmed_us())) return;
-  links.set_confirmed_us(started_us);
-  links.set_is_unconfirmed_start(true);
+  const bool is_slow = reached_us < confirmed_us - kNodeClockMarginMicros;
+  return is_slow ? started_us : std::max(started_us, confirmed_us);
 }
 
 void ExtendSpan(const Reports& reports, v1::BackdatedSpan& span) {

@@ -16,9 +16,9 @@ using Reports = std::map<uint64_t, v1::MemberReport>;  // by member id
 // A node's clock may be this far behind its metadata leader's, and date a write too early.
 inline constexpr int64_t kNodeClockMarginMicros = 2'000'000;
 
-// Moves the time of the last confirmation to the start of a process, if a reset may have preceded
-// that start. The first such start stays until the peers confirm it.
-void NoteStart(int64_t started_us, Duration uptime, v1::ReplicaLinks& links);
+// Returns the time from which the writes of a reset replica count as new: the last confirmation by
+// its peers, or the start of this process if a reset may have preceded that start.
+int64_t EarliestReset(int64_t confirmed_us, int64_t started_us, Duration uptime);
 inline bool IsEmpty(const v1::BackdatedSpan& span) { return span.through_us() <= span.after_us(); }
 // Extends the span through the highest complete time among the reports.
 void ExtendSpan(const Reports& reports, v1::BackdatedSpan& span);

@@ -41,7 +41,6 @@ struct PeerState {
   int64_t clock_offset_us = 0;  // the least by which its clock is ahead, or behind if negative
   v1::ReplicaCheckpoint seen;
   int64_t confirmed_us = 0;  // a reset that the member reveals from now on is later than this
-  bool is_unconfirmed_start = false;  // that time is the start of a process
 };
 
 }  // namespace ringleader::regions

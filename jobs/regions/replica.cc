@@ -95,10 +95,9 @@ void Replica::Advance(const v1::Table& table, const jobs::ClusterView& view) {
   for (const Member& member : PeersOf(replication)) {
     PeerState& peer = peers_.try_emplace(member.id(), Now()).first->second;
     if (peer.confirmed_us == 0) {
-      v1::ReplicaLinks links = term_.LinksOf(table_);
-      NoteStart(term_.runtime().start().wall_us(), term_.runtime().start().Uptime(), links);
-      peer.confirmed_us = links.confirmed_us();
-      peer.is_unconfirmed_start = links.is_unconfirmed_start();
+      const jobs::ProcessStart& start = term_.runtime().start();
+      peer.confirmed_us =
+          EarliestReset(term_.LinksOf(table_).confirmed_us(), start.wall_us(), start.Uptime());
     }
     if (peer.seen.count() == 0 && own_.seen().contains(member.id()))
       peer.seen = own_.seen().at(member.id());
@@ -160,7 +159,6 @@ void Replica::SetConfirmed(v1::ReplicaLinks& links) const {
   for (const auto& [id, peer] : peers_) {
     if (!HasWrites(FindMember(ReplicationOf(table_), id))) continue;
     links.set_confirmed_us(std::min(links.confirmed_us(), peer.confirmed_us));
-    if (peer.is_unconfirmed_start) links.set_is_unconfirmed_start(true);
   }
 }
 
@@ -254,7 +252,6 @@ async::Task<> Replica::Exchange(Member member) {
   TakeReport(answer->report());
   if (LostCheckpoint() != 0) co_return;
   peer.confirmed_us = called_us;
-  peer.is_unconfirmed_start = false;
 }
 
 // A member that does not know the new one could forget a tombstone that the new one still needs.
@@ -351,8 +348,7 @@ std::optional<v1::ReplicaLinks> Replica::Checkpoint(const jobs::ClusterView& vie
   }
   const v1::ReplicaLinks stored = term_.LinksOf(table_);
   v1::ReplicaLinks links = NextRecord(view);
-  bool has_changed = links.backdated().through_us() != stored.backdated().through_us() ||
-                     links.is_unconfirmed_start() != stored.is_unconfirmed_start();
+  bool has_changed = links.backdated().through_us() != stored.backdated().through_us();
   for (const v1::Partition& partition : view.partitions) {
     const auto known = stored.epochs().find(partition.id());
     has_changed |= known == stored.epochs().end() || known->second != partition.epoch();

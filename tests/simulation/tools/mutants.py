@@ -150,7 +150,6 @@ MUTANTS = [
     Mutant("expires-alone", "regions 9: a region expires items by its own clock", REGIONS, True),
     Mutant("definitions-merge-whole", "regions 10: a change of one setting undoes that of another", REGIONS, True),
     Mutant("backdated-stays-old", "regions: a repair deletes a write that a slow clock has dated", REGIONS),
-    Mutant("restart-forgets-reset", "regions: a second start hides the writes since a reset", REGIONS),
     Mutant("repair-keeps-old-writes", "regions: a repair brings back an item from before the reset", REGIONS),
     Mutant("leaves-undrained", "regions: a replica leaves before its writes are delivered", REGIONS),
     Mutant("leaver-takes-writes", "regions: a leaving replica takes writes", REGIONS),

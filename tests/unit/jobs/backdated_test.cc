@@ -35,18 +35,11 @@ TEST(BackdatedTest, OnlyOwnWritesWithinTheSpanAreDatedAfterIt) {
   EXPECT_EQ(SentTime("east", 150), 150);
 }
 
-TEST(BackdatedTest, TheFirstUnconfirmedStartStaysUnlessTheClockGoesBack) {
+TEST(BackdatedTest, AResetFollowsTheLastConfirmationOrPrecedesTheStart) {
   constexpr int64_t kHour = 3'600'000'000;
-  v1::ReplicaLinks links;
-  links.set_confirmed_us(5 * kHour);
-  NoteStart(4 * kHour, std::chrono::hours(2), links);
-  EXPECT_EQ(links.confirmed_us(), 5 * kHour);
-  EXPECT_FALSE(links.is_unconfirmed_start());
-  NoteStart(6 * kHour, std::chrono::seconds(1), links);
-  NoteStart(7 * kHour, std::chrono::seconds(1), links);
-  EXPECT_EQ(links.confirmed_us(), 6 * kHour);
-  NoteStart(3 * kHour, std::chrono::seconds(1), links);
-  EXPECT_EQ(links.confirmed_us(), 3 * kHour);
+  EXPECT_EQ(EarliestReset(5 * kHour, 4 * kHour, std::chrono::hours(2)), 5 * kHour);
+  EXPECT_EQ(EarliestReset(5 * kHour, 6 * kHour, std::chrono::seconds(1)), 6 * kHour);
+  EXPECT_EQ(EarliestReset(5 * kHour, 3 * kHour, std::chrono::seconds(1)), 3 * kHour);
 }
 
 TEST(BackdatedTest, AScanWaitsForAThirdRegionOnlyIfWritesMayBeBackdated) {
