@@ -43,8 +43,6 @@ struct KeyValueState {
   std::atomic<uint64_t> locks_taken_over = 0;
   std::atomic<bool> is_refusing = false;
 };
-std::atomic<bool> has_used_tokens = false;
-};
 
 // The references outlive the service.
 struct KeyValueParts {

@@ -127,11 +127,10 @@ class GrpcListener : public Listener {
     for (int i = 0; i < options.server_threads; ++i) {
       queues.push_back(builder.AddCompletionQueue());
     }
-    std::string logged;
-    server_ = BuildQuietly(builder, &logged);
+    server_ = builder.BuildAndStart();
     if (server_ == nullptr) {
       for (const auto& queue : queues) Drain(*queue);
-      return ListenError(address, logged);
+      return absl::InternalError(absl::StrCat("cannot start the gRPC server on ", address));
     }
     for (auto& queue : queues) {
       std::make_shared<ServerCall>(live_, generic_, admit_, bounds_, queue.get())->Await();
@@ -458,7 +457,7 @@ std::unique_ptr<Network> NewGrpcNetwork(const GrpcNetworkOptions& options) {
     // Debian's Abseil keeps a graph of all lock orders to find deadlocks: gRPC takes thousands of
     // locks a second, and each would be looked up in it under one global lock.
     absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
-    RedirectGrpcLog(/*owns_process=*/true);
+    RedirectGrpcLog();
   }
   return std::make_unique<GrpcNetwork>(options);
 }
