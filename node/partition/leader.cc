@@ -12,6 +12,7 @@
 #include "node/execution/index_reads.h"
 #include "node/execution/stamps.h"
 #include "node/partition/transaction/steps.h"
+#include "node/partition/write/space_balance.h"
 
 namespace ringleader {
 namespace {
@@ -199,10 +200,14 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest&& waiting) {
   }
   uint64_t seen_batch = 0;
   auto evaluation = EvaluateItemWrite(waiting, *table, &seen_batch);
-  if (!evaluation.ok()) {
-    store.MarkDamaged(evaluation.status());
+  SpaceBalance space(requests, pipeline_);
+  absl::Status read = evaluation.status();
+  if (read.ok() && !request.has_delete_()) read = space.Add(*evaluation);
+  if (!read.ok()) {
+    store.MarkDamaged(read);
     return requests.AnswerWaiting(waiting, StorageDamaged());
   }
+  if (!space.Fits()) return requests.RefuseForSpace(waiting);
   if (IsItemKey(evaluation->key()))
     waiting.slice = ReceiptSliceOf(model::TokenInKey(evaluation->key()));
   if (!reservations_.empty() && evaluation->kind == Evaluation::Kind::kEffect &&

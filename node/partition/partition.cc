@@ -145,7 +145,7 @@ void Partition::Execute(const ReplicaPointer& replica, std::vector<PendingReques
       leader_->Write(turn, std::move(pending));
     } else {
       const data::v1::ReadChanges& read = pending.request.read_changes();
-      if (read.advance_time() && leader_ != nullptr && requests_.TakesWrites()) {
+      if (read.advance_time() && leader_ != nullptr && requests_.TakesDeletes()) {
         if (ReadsArchive(read, state_)) leader_->pipeline(turn).RaiseTime(read.raise_time_us());
         leader_->pipeline(turn).Building();
       }

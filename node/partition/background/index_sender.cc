@@ -127,7 +127,7 @@ void IndexSender::Release() {
 // If the batch is refused, the records stay until the next term, whose receivers skip them by their
 // marks.
 void IndexSender::Trim() {
-  if (!context_.requests.TakesWrites()) return;
+  if (!context_.requests.TakesDeletes()) return;
   while (!to_trim_.empty() && to_trim_.front() <= delivered_ && !pipeline_.MustDefer()) {
     pipeline_.Building().effects.Delete(IndexChangeKey(to_trim_.front()));
     to_trim_.pop_front();

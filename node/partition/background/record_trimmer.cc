@@ -119,7 +119,7 @@ bool RecordTrimmer::HasEnded(uint64_t stream) const {
 
 absl::Status RecordTrimmer::TrimRetired() {
   const PartitionState& state = context_.state;
-  if (!context_.requests.TakesWrites()) return absl::OkStatus();
+  if (!context_.requests.TakesDeletes()) return absl::OkStatus();
   if (state.stored_tables().needs_folding()) {
     pipeline_.Building().effects.FoldRetired();
     batch_ = pipeline_.Building().number;

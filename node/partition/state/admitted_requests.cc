@@ -5,6 +5,7 @@
 #include "client/protocol/unchecked.h"
 #include "client/serving/activity/activity.h"
 #include "common/base/check.h"
+#include "common/probes/mutants.h"
 #include "node/execution/evaluate.h"
 
 namespace ringleader {
@@ -36,7 +37,8 @@ std::vector<Waiter> WaitingRequest::TakeWaiters() {
 bool AdmittedRequests::Admit(const PendingRequest& pending, bool is_write, uint64_t* bytes) {
   const AdmissionOptions& options = place_.admission.options();
   *bytes = pending.request.ByteSizeLong();
-  if (is_write && !(pending.request.has_delete_() ? TakesDeletes() : TakesWrites())) {
+  // Only its evaluation shows whether a write frees space, or whether a step takes new locks.
+  if (is_write && !(pending.request.has_internal() ? EndsTransactions() : TakesDeletes())) {
     place_.admission.CountRefused(Admission::Refusal::kDisk);
     return false;
   }
@@ -69,6 +71,15 @@ bool AdmittedRequests::AdmitAnswer(const data::v1::Response& response, WaitingRe
   admitted_bytes_ += bytes;
   waiting->bytes += bytes;
   return true;
+}
+
+bool AdmittedRequests::EndsTransactions() {
+  return state_.store().failure().ok() && (TakesWrites() || !MUTANT("full-disk-keeps-locks"));
+}
+
+void AdmittedRequests::RefuseForSpace(WaitingRequest& waiting) {
+  place_.admission.CountRefused(Admission::Refusal::kDisk);
+  AnswerWaiting(waiting, NoWrites());
 }
 
 data::v1::Response AdmittedRequests::NoWrites() {

@@ -91,11 +91,16 @@ class AdmittedRequests {
   void AnswerAll(WriteOutcome& outcome, const data::v1::Response& response);
 
   bool TakesWrites() { return place_.admission.disk_fit() && state_.store().failure().ok(); }
-  // Deletes may use part of the reserve of free space, because they bring more of it back.
+  // Writes that free space (space_balance.h), and the work that follows from accepted writes, may
+  // use most of the reserve of free space.
   bool TakesDeletes() {
     return (place_.admission.disk_fit() || place_.admission.has_reserve()) &&
            state_.store().failure().ok();
   }
+  // The end of a transaction may use all space, because its locks block reads and deletions.
+  bool EndsTransactions();
+  // Answers an admitted write for which the disk has no room.
+  void RefuseForSpace(WaitingRequest& waiting);
   // Returns the response for a write that was not admitted.
   data::v1::Response NoWrites();
   // Returns a RESOURCE_EXHAUSTED response with the usual retry delay.

@@ -255,9 +255,7 @@ void TransactionHome::Recover(const std::string& attempt) {
 void TransactionHome::Log(Running& running, WriteOutcome outcome, Evaluation records,
                           void (TransactionHome::*then)(const std::string&,
                                                         const data::v1::Response&)) {
-  // An abort may use the reserve of a full disk, because it frees locks in other partitions.
-  running.is_stalled = running.phase == Phase::kUnstaging ? !context_.requests.TakesDeletes()
-                                                          : !context_.requests.TakesWrites();
+  running.is_stalled = !context_.requests.EndsTransactions();
   if (running.is_stalled) return;
   outcome.observer = [this, attempt = running.commit.attempt(), then,
                       post = leader_.make_poster()](const data::v1::Response& logged) {
@@ -354,7 +352,7 @@ void TransactionHome::Prepared(const std::string& attempt) {
     running.response = AttemptFailed(*worst);
   } else if (!fits.ok()) {
     running.response = StatusResponse(fits);
-  } else if (!context_.requests.TakesWrites()) {
+  } else if (!context_.requests.EndsTransactions()) {
     running.response = context_.requests.NoWrites();
   } else if (auto refusal = CheckCapacity(running)) {
     running.response = *std::move(refusal);
@@ -549,7 +547,8 @@ void TransactionHome::Resolve(WaitingRequest waiting, const std::string& attempt
 }
 
 void TransactionHome::DeleteFinished() {
-  while (!finished_.empty() && context_.requests.TakesWrites() && !leader_.pipeline.MustDefer()) {
+  while (!finished_.empty() && context_.requests.EndsTransactions() &&
+         !leader_.pipeline.MustDefer()) {
     CHECK(committing_.contains(finished_.back()) && !running_.contains(finished_.back()));
     Evaluation deletion{.mutations = {{.key = CommitKey(finished_.back())}}};
     leader_.pipeline.AddMutations(deletion);

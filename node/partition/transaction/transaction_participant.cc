@@ -12,6 +12,7 @@
 #include "node/execution/reads.h"
 #include "node/execution/stamps.h"
 #include "node/partition/transaction/step_sender.h"
+#include "node/partition/write/space_balance.h"
 #include "node/storage/transaction_records.h"
 
 namespace ringleader {
@@ -175,9 +176,23 @@ absl::StatusOr<TransactionParticipant::Evaluated> TransactionParticipant::Evalua
   return evaluated;
 }
 
+bool TransactionParticipant::HasSpace(WaitingRequest& waiting, const Evaluated& evaluated) {
+  SpaceBalance space(context_.requests, leader_.pipeline);
+  for (const Evaluation& action : evaluated.actions) {
+    if (const absl::Status read = space.Add(action); !read.ok()) {
+      Fail(waiting, read);
+      return false;
+    }
+  }
+  if (space.Fits()) return true;
+  context_.requests.RefuseForSpace(waiting);
+  return false;
+}
+
 // All keys are reserved while the request waits for one of them. Otherwise a hot key could be
 // leased again each time that the request waits for another.
 bool TransactionParticipant::PassGate(WaitingRequest& waiting, const Evaluated& evaluated) {
+  if (!HasSpace(waiting, evaluated)) return false;
   std::optional<std::string> blocked;
   int blocked_place = 0;
   for (int place = 0; place < std::ssize(evaluated.actions); ++place) {

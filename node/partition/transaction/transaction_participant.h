@@ -95,7 +95,8 @@ class TransactionParticipant {
   absl::StatusOr<Evaluated> Evaluate(const Actions& actions, const node::v1::TransactionStep* step);
   absl::Status EvaluateOne(const data::v1::Request& action, const TableInfo& table,
                            const node::v1::TransactionStep* step, Evaluated& evaluated);
-  // Returns true if the changes may be logged now. Otherwise takes `waiting`.
+  // Both return true if the changes may be logged now. Otherwise they take `waiting`.
+  bool HasSpace(WaitingRequest& waiting, const Evaluated& evaluated);
   bool PassGate(WaitingRequest& waiting, const Evaluated& evaluated);
   // Returns true, and takes `waiting`, if an older transaction has reserved a key of the step.
   bool YieldToReservation(WaitingRequest& waiting, const node::v1::TransactionStep& step);

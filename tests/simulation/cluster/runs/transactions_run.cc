@@ -13,6 +13,7 @@
 #include "client/protocol/transactions.h"
 #include "common/base/status.h"
 #include "tests/simulation/cluster/native_requests.h"
+#include "tests/simulation/cluster/runs/full_disks.h"
 
 namespace ringleader::simulation {
 namespace {
@@ -88,7 +89,7 @@ class TransactionsRun {
       RETURN_IF_ERROR(Check(*transfers_.back()));
     }
     for (const auto& transfer : transfers_) RETURN_IF_ERROR(Check(*transfer));
-    return absl::OkStatus();
+    return CheckFullDisks(world_, random_.Fork());
   }
 
   // The first transaction succeeds, so the home stages the second.
