@@ -40,15 +40,23 @@ absl::StatusOr<BucketHandle> Client::OpenExistingBucket(absl::string_view name) 
 }
 
 BucketHandle::Found BucketHandle::Get(absl::string_view key) const {
-  return key_value::EntryOfRead(*opened_, key, client_->Get(name(), BucketItem(*opened_, key)));
+  std::optional<Found> found =
+      key_value::EntryOfRead(*opened_, key, client_->Get(name(), BucketItem(*opened_, key)));
+  if (found.has_value()) return *std::move(found);
+  return runtime_->Wait(key_value::GetKeyAtNode(*opened_, key));
 }
 
 Future<BucketHandle::Found> BucketHandle::GetAsync(absl::string_view key) const {
-  return client_->Table(name())
-      .StartRead(BucketItem(*opened_, key), {})
-      .Then([bucket = opened_, asked = std::string(key)](absl::StatusOr<ReadResult> read) {
-        return key_value::EntryOfRead(*bucket, asked, std::move(read));
-      });
+  return Future<Found>::Start([&](auto done) {
+    client_->Table(name())
+        .StartRead(BucketItem(*opened_, key), {})
+        .OnReady([bucket = opened_, asked = std::string(key),
+                  reply = std::move(done)](absl::StatusOr<ReadResult> read) mutable {
+          std::optional<Found> found = key_value::EntryOfRead(*bucket, asked, std::move(read));
+          if (found.has_value()) return reply(*std::move(found));
+          key_value::GetKeyAtNode(*bucket, asked).OnReady(std::move(reply));
+        });
+  });
 }
 
 absl::Status BucketHandle::Put(absl::string_view key, absl::string_view value,

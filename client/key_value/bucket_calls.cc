@@ -6,6 +6,7 @@
 #include "client/calls/client_request.h"
 #include "client/key_value/bucket_format.h"
 #include "client/key_value/bucket_items.h"
+#include "client/key_value/bucket_lifetimes.h"
 #include "client/table/error_hints.h"
 
 namespace ringleader::key_value {
@@ -29,14 +30,33 @@ Future<absl::Status> WriteKey(const OpenedTable& bucket, absl::string_view key,
   });
 }
 
+BucketHandle::Found JudgedEntry(const OpenedTable& bucket, absl::string_view key,
+                                absl::StatusOr<ReadResult>& read, Lifetimes& lifetimes) {
+  if (!read.ok()) return ForKey(bucket, key, read.status());
+  if (!read->found || !lifetimes.IsLive(read->item)) return std::optional<BucketEntry>();
+  return std::optional(BucketEntry{TakeBucketValue(read->item), read->version()});
+}
+
 }  // namespace
 
-BucketHandle::Found EntryOfRead(const OpenedTable& bucket, absl::string_view key,
-                                absl::StatusOr<ReadResult> read) {
-  if (!read.ok()) return ForKey(bucket, key, read.status());
-  if (!read->found || MillisToExpiry(read->item, kBucketExpiry, bucket.runtime().clock()) <= 0)
-    return std::optional<BucketEntry>();
-  return std::optional(BucketEntry{TakeBucketValue(read->item), read->version()});
+std::optional<BucketHandle::Found> EntryOfRead(const OpenedTable& bucket, absl::string_view key,
+                                               absl::StatusOr<ReadResult> read) {
+  Lifetimes lifetimes(bucket.runtime().clock());
+  std::optional<BucketHandle::Found> found(std::in_place,
+                                           JudgedEntry(bucket, key, read, lifetimes));
+  if (lifetimes.is_in_doubt()) found.reset();
+  return found;
+}
+
+Future<BucketHandle::Found> GetKeyAtNode(const OpenedTable& bucket, absl::string_view key) {
+  return Future<BucketHandle::Found>::Start([&](auto done) {
+    ReadWithTime(bucket, client::GetRequest(bucket.name(), BucketItem(bucket, key), {}),
+                 [bucket, name = std::string(key), reply = std::move(done)](
+                     const data::v1::Response& response, Lifetimes& lifetimes) {
+                   absl::StatusOr<ReadResult> read = client::ReadResultOf(response);
+                   reply(JudgedEntry(bucket, name, read, lifetimes));
+                 });
+  });
 }
 
 Future<absl::Status> PutKey(const OpenedTable& bucket, absl::string_view key,

@@ -9,9 +9,11 @@
 
 namespace ringleader::key_value {
 
-// Converts the result of a get of BucketItem.
-BucketHandle::Found EntryOfRead(const OpenedTable& bucket, absl::string_view key,
-                                absl::StatusOr<ReadResult> read);
+// Converts the result of a get of BucketItem. Returns nothing if the value's lifetime is in doubt.
+// The caller then uses GetKeyAtNode.
+std::optional<BucketHandle::Found> EntryOfRead(const OpenedTable& bucket, absl::string_view key,
+                                               absl::StatusOr<ReadResult> read);
+Future<BucketHandle::Found> GetKeyAtNode(const OpenedTable& bucket, absl::string_view key);
 
 Future<absl::Status> PutKey(const OpenedTable& bucket, absl::string_view key,
                             absl::string_view value, const BucketPutOptions& options);

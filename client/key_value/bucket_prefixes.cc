@@ -16,6 +16,7 @@ namespace key_value {
 namespace {
 
 using BucketValues = std::map<std::string, std::string>;
+using TimedPage = std::pair<data::v1::Response, Lifetimes>;
 
 constexpr uint64_t kEntriesBytesMax = 256 << 20;
 // A read starts again when the partition's leader has changed, or has forgotten the changes.
@@ -57,24 +58,24 @@ std::shared_ptr<PageCursor> CursorOf(Client& client, const OpenedTable& bucket,
 
 // CollectedEntries joins pages, of which a later one replaces the keys of an earlier one.
 struct CollectedEntries {
-  absl::Status Add(Item item, bool is_deleted, const Clock& clock) {
+  absl::Status Add(Item item, bool is_deleted, Lifetimes& lifetimes) {
     ASSIGN_OR_RETURN(std::string key, Get<std::string>(item, kBucketKey));
     if (const auto old = values.extract(key))
       bytes -= key.size() + old.mapped().size() + kBesideEntryBytes;
-    if (is_deleted || MillisToExpiry(item, kBucketExpiry, clock) <= 0) return absl::OkStatus();
+    if (is_deleted || !lifetimes.IsLive(item)) return absl::OkStatus();
     std::string value = TakeBucketValue(item);
     bytes += key.size() + value.size() + kBesideEntryBytes;
     values.emplace_hint(values.end(), std::move(key), std::move(value));
     return CheckEntriesBytes(bytes);
   }
 
-  absl::Status AddPage(const data::v1::Response& response, const Clock& clock) {
+  absl::Status AddPage(const data::v1::Response& response, Lifetimes& lifetimes) {
     RETURN_IF_ERROR(client::StatusOfResponse(response));
     const data::v1::Page& page = response.page();
     for (const bool is_deleted : {false, true}) {
       for (const std::string& encoded : is_deleted ? page.deleted_keys() : page.items()) {
         ASSIGN_OR_RETURN(Item item, model::DecodeItem(encoded));
-        RETURN_IF_ERROR(Add(std::move(item), is_deleted, clock));
+        RETURN_IF_ERROR(Add(std::move(item), is_deleted, lifetimes));
       }
     }
     return absl::OkStatus();
@@ -86,7 +87,7 @@ struct CollectedEntries {
 
 // The first page of an ordered bucket may come from the cache.
 Future<absl::StatusOr<BucketEntries>> CollectEntries(Client* client, OpenedTable bucket,
-                                                     std::string prefix, const Clock& clock) {
+                                                     std::string prefix) {
   if (!bucket.is_ordered()) {
     auto scan = ScanOneState(bucket, prefix, {}, [](uint64_t, Duration) { return false; });
     absl::StatusOr<ScannedPart> scanned = co_await scan;
@@ -100,13 +101,14 @@ Future<absl::StatusOr<BucketEntries>> CollectEntries(Client* client, OpenedTable
     auto next = cursor->NextAsync();
     PageCursor::Page page = co_await next;
     if (!page.ok()) co_return InBucket(bucket, page.status());
-    if (cursor->has_more()) {
+    Lifetimes lifetimes(bucket.runtime().clock());
+    for (Item& item : *page) {
+      const absl::Status added = collected.Add(std::move(item), /*is_deleted=*/false, lifetimes);
+      if (!added.ok()) co_return InBucket(bucket, added);
+    }
+    if (cursor->has_more() || lifetimes.is_in_doubt()) {
       auto whole = ReadWholePrefix(bucket, prefix, CheckEntriesBytes);
       co_return co_await whole;
-    }
-    for (Item& item : *page) {
-      const absl::Status added = collected.Add(std::move(item), /*is_deleted=*/false, clock);
-      if (!added.ok()) co_return InBucket(bucket, added);
     }
   }
   co_return BucketEntries{std::move(collected.values), true, {}};
@@ -118,14 +120,18 @@ Future<absl::StatusOr<BucketEntries>> JoinPages(
     OpenedTable bucket, std::string prefix, std::function<absl::Status(uint64_t bytes)> may_hold) {
   absl::StatusOr<data::v1::Request> request = WatchedPrefix(bucket, prefix);
   if (!request.ok()) co_return InBucket(bucket, request.status());
-  request->set_wants_time(true);
   data::v1::Query& query = *request->mutable_query();
   query.mutable_since()->Clear();
   CollectedEntries collected;
   for (int reads = 0, changes = 0; reads <= kWholeReadsMax && changes <= kPagesOfChangesMax;) {
     const bool has_position = query.exclusive_start_key().empty();
-    auto sent = bucket.Send(*request);
-    const data::v1::Response response = co_await sent;
+    auto sent = Future<TimedPage>::Start([&](auto done) {
+      ReadWithTime(bucket, *request, [done](const data::v1::Response& read, Lifetimes& judge) {
+        done(TimedPage(read, judge));
+      });
+    });
+    TimedPage timed = co_await sent;
+    const data::v1::Response& response = timed.first;
     const data::v1::Page& page = response.page();
     if (has_position) *query.mutable_since() = page.position();
     if (has_position && !page.only_changes()) {
@@ -133,7 +139,7 @@ Future<absl::StatusOr<BucketEntries>> JoinPages(
       ++reads;
     }
     changes += page.only_changes() ? 1 : 0;
-    absl::Status added = collected.AddPage(response, bucket.runtime().clock());
+    absl::Status added = collected.AddPage(response, timed.second);
     if (added.ok()) added = may_hold(collected.bytes);
     if (!added.ok()) co_return InBucket(bucket, added);
     query.set_exclusive_start_key(page.last_evaluated_key());
@@ -145,6 +151,22 @@ Future<absl::StatusOr<BucketEntries>> JoinPages(
   co_return InBucket(bucket, MakeError(ErrorKind::kThrottled,
                                        "the entries were not read as one state, because the writes "
                                        "were too frequent; read a longer prefix, or try again"));
+}
+
+absl::StatusOr<PrefixPage> PageOfResponse(const OpenedTable& bucket,
+                                          const data::v1::Response& response,
+                                          Lifetimes& lifetimes) {
+  absl::StatusOr<QueryPage> page = client::QueryPageOf(response);
+  if (!page.ok()) return InBucket(bucket, page.status());
+  return PrefixPageOf(std::move(page), lifetimes);
+}
+
+void ReadPageAtNode(const OpenedTable& bucket, data::v1::Request read, Callback<PrefixPage> done) {
+  ReadWithTime(bucket, std::move(read),
+               [bucket, reply = std::move(done)](const data::v1::Response& response,
+                                                 Lifetimes& lifetimes) mutable {
+                 reply(PageOfResponse(bucket, response, lifetimes));
+               });
 }
 
 Future<std::vector<absl::Status>> DeleteListedKeys(const OpenedTable& bucket,
@@ -210,11 +232,11 @@ absl::Status CheckEntriesBytes(uint64_t bytes) {
       "the entries exceed 256 MiB; read a longer prefix, or list the keys and get each");
 }
 
-absl::StatusOr<PrefixPage> PrefixPageOf(absl::StatusOr<QueryPage> read, const Clock& clock) {
+absl::StatusOr<PrefixPage> PrefixPageOf(absl::StatusOr<QueryPage> read, Lifetimes& lifetimes) {
   RETURN_IF_ERROR(read.status());
   PrefixPage page{.last_key = Get<std::string>(read->last_key, kBucketKey).value_or("")};
   for (Item& item : read->items) {
-    if (MillisToExpiry(item, kBucketExpiry, clock) <= 0) continue;
+    if (!lifetimes.IsLive(item)) continue;
     ASSIGN_OR_RETURN(std::string key, Get<std::string>(item, kBucketKey));
     page.entries.emplace_back(std::move(key), TakeBucketValue(item));
   }
@@ -230,13 +252,17 @@ void ReadPrefixPage(const OpenedTable& bucket, absl::string_view prefix, bool ke
     read->projection = absl::StrCat("#key, ", kBucketExpiry);
     if (prefix.empty()) read->names.emplace_back("#key", kBucketKey);
   }
-  bucket.Execute(bucket.is_ordered() ? client::QueryRequest(bucket.name(), *read)
-                                     : client::ScanRequest(bucket.name(), *read),
-                 [bucket, reply = std::move(done)](const data::v1::Response& response) mutable {
-                   absl::StatusOr<QueryPage> page = client::QueryPageOf(response);
-                   if (!page.ok()) return reply(InBucket(bucket, page.status()));
-                   reply(PrefixPageOf(std::move(page), bucket.runtime().clock()));
-                 });
+  if (!bucket.is_ordered())
+    return ReadPageAtNode(bucket, client::ScanRequest(bucket.name(), *read), std::move(done));
+  // A gateway's cache may answer a query.
+  const data::v1::Request query = client::QueryRequest(bucket.name(), *read);
+  bucket.Execute(
+      query, [bucket, query, reply = std::move(done)](const data::v1::Response& response) mutable {
+        Lifetimes lifetimes(bucket.runtime().clock());
+        absl::StatusOr<PrefixPage> page = PageOfResponse(bucket, response, lifetimes);
+        if (!lifetimes.is_in_doubt()) return reply(std::move(page));
+        ReadPageAtNode(bucket, query, std::move(reply));
+      });
 }
 
 // An empty prefix is more often an unset variable than a wish to delete everything.
@@ -294,7 +320,7 @@ absl::StatusOr<BucketEntries> BucketHandle::Entries(absl::string_view prefix) co
 }
 
 Future<absl::StatusOr<BucketEntries>> BucketHandle::EntriesAsync(absl::string_view prefix) const {
-  return key_value::CollectEntries(client_, *opened_, std::string(prefix), runtime_->clock());
+  return key_value::CollectEntries(client_, *opened_, std::string(prefix));
 }
 
 absl::StatusOr<uint64_t> BucketHandle::DeletePrefix(absl::string_view prefix) const {

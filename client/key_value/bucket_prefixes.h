@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "client/key_value/bucket_lifetimes.h"
 #include "client/key_value/opened_table.h"
-#include "common/env/clock.h"
 #include "ringleader/bucket.h"
 #include "ringleader/data/v1/data.pb.h"
 
@@ -21,7 +21,7 @@ struct PrefixPage {
 };
 
 // Leaves out the expired keys.
-absl::StatusOr<PrefixPage> PrefixPageOf(absl::StatusOr<QueryPage> read, const Clock& clock);
+absl::StatusOr<PrefixPage> PrefixPageOf(absl::StatusOr<QueryPage> read, Lifetimes& lifetimes);
 // Fails if one call may not return entries of this size.
 absl::Status CheckEntriesBytes(uint64_t bytes);
 

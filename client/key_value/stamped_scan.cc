@@ -26,13 +26,14 @@ Future<absl::StatusOr<PrefixPage>> ReadStampedPage(const OpenedTable& bucket,
   if (!progress.last_key.empty())
     scan.set_exclusive_start_key(model::EncodeItem(BucketItem(bucket, progress.last_key)));
   return Future<absl::StatusOr<PrefixPage>>::Start([&](auto done) {
-    bucket.Execute(std::move(request), [done, bucket](const data::v1::Response& response) {
-      absl::StatusOr<PrefixPage> page =
-          PrefixPageOf(client::QueryPageOf(response), bucket.runtime().clock());
-      if (page.ok() && response.page().has_position())
-        page->stamps = response.page().position().series();
-      done(std::move(page));
-    });
+    ReadWithTime(bucket, std::move(request),
+                 [done](const data::v1::Response& response, Lifetimes& lifetimes) {
+                   absl::StatusOr<PrefixPage> page =
+                       PrefixPageOf(client::QueryPageOf(response), lifetimes);
+                   if (page.ok() && response.page().has_position())
+                     page->stamps = response.page().position().series();
+                   done(std::move(page));
+                 });
   });
 }
 

@@ -45,7 +45,9 @@ void ReadValue(const OpenedTable& bucket, const std::string& key,
   bucket.Execute(
       client::GetRequest(bucket.name(), key_value::BucketItem(bucket, key), {}),
       [bucket, key, reply = std::move(done)](const data::v1::Response& response) mutable {
-        reply(key_value::EntryOfRead(bucket, key, client::ReadResultOf(response)));
+        auto found = key_value::EntryOfRead(bucket, key, client::ReadResultOf(response));
+        if (found.has_value()) return reply(*std::move(found));
+        key_value::GetKeyAtNode(bucket, key).OnReady(std::move(reply));
       });
 }
 

@@ -251,7 +251,8 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
   int64_t now_ms = slot.has_value() ? 0 : engine.store.RoughlyNow();
   if (slot.has_value() && slot->value.has_value() && slot->value->changes_ms() != 0) {
     now_ms = engine.store.Now().value_or(0);
-    if (now_ms == 0 || IsExpired(slot->value->changes_ms(), now_ms)) return false;
+    // That time lags by a response's delay, so a node judges a key that may have expired.
+    if (now_ms == 0 || IsExpired(slot->value->changes_ms(), engine.store.LatestNow())) return false;
   }
   // A stream reports how long its entries have been pending.
   if (slot.has_value() && slot->value.has_value() &&

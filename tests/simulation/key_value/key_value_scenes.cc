@@ -35,13 +35,13 @@ class KeyValueScenes {
 
   void Play() {
     for (const auto scene :
-         {&KeyValueScenes::LiveQueue, &KeyValueScenes::StoppedWaits, &KeyValueScenes::BrokenLock,
-          &KeyValueScenes::RacingIncrements, &KeyValueScenes::LargePrefix,
-          &KeyValueScenes::NestedPrefixes, &KeyValueScenes::LargeValue,
-          &KeyValueScenes::HashedEntries, &KeyValueScenes::WholeEntries,
-          &KeyValueScenes::ForgottenChanges, &KeyValueScenes::LaterTable,
-          &KeyValueScenes::DeadHolder, &KeyValueScenes::KeptKeys, &KeyValueScenes::LongQueue,
-          &KeyValueScenes::QueueWithDeadWaiters}) {
+         {&KeyValueScenes::LateTime, &KeyValueScenes::LiveQueue, &KeyValueScenes::StoppedWaits,
+          &KeyValueScenes::BrokenLock, &KeyValueScenes::RacingIncrements,
+          &KeyValueScenes::LargePrefix, &KeyValueScenes::NestedPrefixes,
+          &KeyValueScenes::LargeValue, &KeyValueScenes::HashedEntries,
+          &KeyValueScenes::WholeEntries, &KeyValueScenes::ForgottenChanges,
+          &KeyValueScenes::LaterTable, &KeyValueScenes::DeadHolder, &KeyValueScenes::KeptKeys,
+          &KeyValueScenes::LongQueue, &KeyValueScenes::QueueWithDeadWaiters}) {
       if (world_.violation().empty()) (this->*scene)();
     }
   }
@@ -73,6 +73,27 @@ class KeyValueScenes {
       simulation_.RunFor(milliseconds(20));
     Expect(order->size() == turns && std::ranges::is_sorted(*order),
            absl::StrCat(scene, ": the turns in time were ", absl::StrJoin(*order, " ")));
+  }
+
+  // The reader caches, and learns the cluster's time late. The servers' clocks drift apart.
+  void LateTime() {
+    constexpr int kReader = 1;
+    const Duration drift = simulation_.now() / 200 + milliseconds(100);
+    for (const HostId host : world_.Hosts(MachineKind::kCoordinator))
+      world_.network().SlowLink(host, kClientHosts + 1 + kReader, drift + seconds(1));
+    simulation_.RunFor(seconds(20));
+    Expect(buckets_[0].Put("late/a", "", {.ttl = seconds(2)}).ok(), "a put has failed");
+    const auto is_read = [this] {
+      const bool is_listed = !buckets_[kReader].Entries("late/").value().values.empty();
+      return buckets_[kReader].Get("late/a").value().has_value() || is_listed;
+    };
+    Expect(is_read(), "lifetimes: a value has ended early");
+    while (buckets_[0].Get("late/a").value().has_value() && is_read())
+      simulation_.RunFor(milliseconds(50));
+    simulation_.RunFor(drift);
+    Expect(!is_read(), "lifetimes: a client with a slow link has read an expired value");
+    world_.network().MendLinks();
+    simulation_.RunFor(seconds(6));
   }
 
   void LiveQueue() {

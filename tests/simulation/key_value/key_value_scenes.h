@@ -7,8 +7,9 @@
 namespace ringleader::simulation {
 
 // Checks the order of a lock's queue, with dead waiters and a split, and then stopped waits, broken
-// locks, concurrent increments, a prefix of several pages, and versions. It needs a healthy cluster
-// with three clients, which reports a change within `notice_max`. Violations go to the world.
+// locks, concurrent increments, a prefix of several pages, versions, and lifetimes on a slow link.
+// It needs a healthy cluster with three clients, which reports a change within `notice_max`.
+// Violations go to the world.
 void PlayKeyValueScenes(Simulation& simulation, ClusterWorld& world, Random random,
                         Duration notice_max);
 

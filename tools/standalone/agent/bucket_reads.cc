@@ -1,12 +1,12 @@
 #include "standalone/agent/bucket_reads.h"
 
 #include <algorithm>
-#include <cmath>
 #include <memory>
 #include <utility>
 
 #include "client/calls/client_request.h"
 #include "client/key_value/bucket_items.h"
+#include "client/key_value/bucket_lifetimes.h"
 #include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/open_table.h"
 #include "client/protocol/cache_frames.h"
@@ -17,43 +17,33 @@
 namespace ringleader::agent {
 namespace {
 
-// The agent's copy of the cluster's clock lags by a message's delay. A server therefore decides
-// about a value whose lifetime ends within this margin.
-constexpr double kLifetimeMarginMs = 250;
 // The cluster's clock may step, so a lifetime is judged again after this time.
-constexpr double kLifetimeTrustMs = 1000;
+constexpr Duration kLifetimeTrust = std::chrono::seconds(1);
+constexpr absl::string_view kExpiring = "expiring";
 constexpr Duration kLargePrefixPause = std::chrono::seconds(10);
 constexpr size_t kLargePrefixesMax = 4096;
 
-// Lifetimes judges the items of one answer.
-class Lifetimes {
- public:
-  explicit Lifetimes(const key_value::OpenedTable& bucket)
-      : clock_(bucket.runtime().clock()), began_boot_(clock_.Now().boot) {}
+// `began` precedes the judgement of the lifetimes.
+BucketReads::Answer AnswerWith(const google::protobuf::MessageLite& response,
+                               const key_value::Lifetimes& lifetimes, const Instant& began) {
+  if (lifetimes.is_in_doubt()) return {kExpiring};
+  BucketReads::Answer answer{.body = response.SerializeAsString()};
+  if (const std::optional<Duration> certain_for = lifetimes.certain_for())
+    answer.expires_boot = began.boot + std::min(*certain_for, kLifetimeTrust);
+  return answer;
+}
 
-  bool IsLive(const Item& item) {
-    const double left_ms = key_value::MillisToExpiry(item, key_value::kBucketExpiry, clock_);
-    if (std::isfinite(left_ms)) {
-      const double certain_ms = std::abs(left_ms) - kLifetimeMarginMs;
-      valid_ms_ = std::min(valid_ms_, left_ms < 0 && certain_ms > 0 ? HUGE_VAL : certain_ms);
-      valid_ms_ = std::min(valid_ms_, kLifetimeTrustMs);
-    }
-    return left_ms > 0;
-  }
-
-  BucketReads::Answer AnswerWith(const google::protobuf::MessageLite& response) const {
-    if (valid_ms_ <= 0) return {"expiring"};
-    BucketReads::Answer answer{.body = response.SerializeAsString()};
-    if (std::isfinite(valid_ms_))
-      answer.expires_boot = began_boot_ + std::chrono::milliseconds(std::lround(valid_ms_));
-    return answer;
-  }
-
- private:
-  const Clock& clock_;
-  const Duration began_boot_;
-  double valid_ms_ = HUGE_VAL;
-};
+// Without a recent round trip, every lifetime is in doubt. `probe` is a small read that makes one.
+void AnswerWithTime(const key_value::OpenedTable& bucket, const data::v1::Request& probe,
+                    const std::function<BucketReads::Answer()>& judge,
+                    const BucketReads::Done& done) {
+  BucketReads::Answer answer = judge();
+  if (answer.declined != kExpiring || bucket.runtime().clock().LatestMicros().has_value())
+    return done(std::move(answer));
+  key_value::ReadWithTime(
+      bucket, probe,
+      [judge, done](const data::v1::Response&, const key_value::Lifetimes&) { done(judge()); });
+}
 
 // Returns nothing for a table that is not in the map, because asking for it would need a right.
 std::optional<key_value::OpenedTable> FindBucket(client::Connection& connection,
@@ -74,7 +64,8 @@ std::optional<key_value::OpenedTable> FindBucket(client::Connection& connection,
 
 BucketReads::Answer AnswerOfGets(const key_value::OpenedTable& bucket,
                                  const std::vector<data::v1::Response>& responses, bool is_batch) {
-  Lifetimes lifetimes(bucket);
+  const Instant began = bucket.runtime().clock().Now();
+  key_value::Lifetimes lifetimes(bucket.runtime().clock());
   kv::v1::BatchGetResponse batch;
   for (const data::v1::Response& response : responses) {
     absl::StatusOr<ReadResult> read = client::ReadResultOf(response);
@@ -85,7 +76,8 @@ BucketReads::Answer AnswerOfGets(const key_value::OpenedTable& bucket,
     value.set_version(read->version().number());
     value.set_value(key_value::TakeBucketValue(read->item));
   }
-  return is_batch ? lifetimes.AnswerWith(batch) : lifetimes.AnswerWith(batch.values(0));
+  return is_batch ? AnswerWith(batch, lifetimes, began)
+                  : AnswerWith(batch.values(0), lifetimes, began);
 }
 
 void ReadKeys(const key_value::OpenedTable& bucket, TicketedPath& path,
@@ -100,9 +92,11 @@ void ReadKeys(const key_value::OpenedTable& bucket, TicketedPath& path,
     std::vector<data::v1::Response> responses;
     size_t open = 0;
     BucketReads::Done done;
+    data::v1::Request probe;
   };
   const auto batch = std::make_shared<Batch>(
-      Batch{std::vector<data::v1::Response>(keys.size()), keys.size(), std::move(done)});
+      Batch{std::vector<data::v1::Response>(keys.size()), keys.size(), std::move(done),
+            client::GetRequest(bucket.name(), key_value::BucketItem(bucket, keys.front()), {})});
   // A response from the cache has not passed the router, and so has no incarnation.
   const uint32_t incarnation = client::TableIncarnation(
       path.formation(), path.router().map().FindTable(bucket.name())->schema.id);
@@ -111,14 +105,18 @@ void ReadKeys(const key_value::OpenedTable& bucket, TicketedPath& path,
                  [batch, bucket, i, incarnation, is_batch](data::v1::Response response) {
                    if (response.incarnation() == 0) response.set_incarnation(incarnation);
                    batch->responses[i] = std::move(response);
-                   if (--batch->open == 0)
-                     batch->done(AnswerOfGets(bucket, batch->responses, is_batch));
+                   if (--batch->open > 0) return;
+                   const auto judge = [batch, bucket, is_batch] {
+                     return AnswerOfGets(bucket, batch->responses, is_batch);
+                   };
+                   AnswerWithTime(bucket, batch->probe, judge, batch->done);
                  });
   }
 }
 
 BucketReads::Answer AnswerOfPage(const key_value::OpenedTable& bucket, QueryPage page) {
-  Lifetimes lifetimes(bucket);
+  const Instant began = bucket.runtime().clock().Now();
+  key_value::Lifetimes lifetimes(bucket.runtime().clock());
   kv::v1::ListResponse listed;
   for (Item& item : page.items) {
     if (!lifetimes.IsLive(item)) continue;
@@ -126,7 +124,7 @@ BucketReads::Answer AnswerOfPage(const key_value::OpenedTable& bucket, QueryPage
     entry.set_key(Get<std::string>(item, key_value::kBucketKey).value_or(""));
     entry.set_value(key_value::TakeBucketValue(item));
   }
-  return lifetimes.AnswerWith(listed);
+  return AnswerWith(listed, lifetimes, began);
 }
 
 }  // namespace
@@ -158,9 +156,10 @@ void BucketReads::ReadPrefix(const key_value::OpenedTable& bucket, TicketedPath&
   const auto large = large_until_.find(name);
   if (large != large_until_.end() && SystemClock().Now().boot < large->second)
     return done({"too_large"});
-  const auto take = [this, bucket, name,
+  const auto take = [this, bucket, name, probe = key_value::ProbeOf(*query),
                      reply = std::move(done)](const data::v1::Response& response) {
-    reply(TakePage(bucket, name, response));
+    const auto judge = [this, bucket, name, response] { return TakePage(bucket, name, response); };
+    AnswerWithTime(bucket, probe, judge, reply);
   };
   if (large == large_until_.end()) return path.Execute(*std::move(query), take);
   // The lease of any query covers the whole bucket. A page that is read after the probe is
