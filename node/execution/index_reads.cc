@@ -23,6 +23,12 @@ absl::StatusOr<IndexRead> IndexRead::Plan(const model::TableSchema& table,
       if (!index.Projects(path.front().name)) missing.insert(path.front().name);
     }
   }
+  std::set<std::string> unjudged;
+  if (filter.has_value()) {
+    for (const model::Path* path : filter->Paths()) {
+      if (!index.Projects(path->front().name)) unjudged.insert(path->front().name);
+    }
+  }
   if (index.is_global()) {
     const std::string& name = index.schema().name;
     if (all_attributes) {
@@ -30,16 +36,18 @@ absl::StatusOr<IndexRead> IndexRead::Plan(const model::TableSchema& table,
           absl::StrCat("Select type ALL_ATTRIBUTES is not supported for global secondary index ",
                        name, " because its projection type is not ALL"));
     }
-    if (missing.empty()) return read;
-    return model::InvalidParameter(absl::StrCat(
-        "Global secondary index ", name, " does not project [", absl::StrJoin(missing, ", "), "]"));
+    if (!missing.empty()) {
+      return model::InvalidParameter(absl::StrCat("Global secondary index ", name,
+                                                  " does not project [",
+                                                  absl::StrJoin(missing, ", "), "]"));
+    }
+    if (unjudged.empty()) return read;
+    return model::InvalidParameter(
+        absl::StrCat("Secondary index ", name, " does not project one or more filter attributes: [",
+                     absl::StrJoin(unjudged, ", "), "]"));
   }
   read.all_attributes_ = all_attributes;
-  read.fetches_ = all_attributes || !missing.empty();
-  if (filter.has_value()) {
-    for (const model::Path* path : filter->Paths())
-      read.fetches_ |= !index.Projects(path->front().name);
-  }
+  read.fetches_ = all_attributes || !missing.empty() || !unjudged.empty();
   return read;
 }
 

@@ -17,7 +17,7 @@ namespace ringleader {
 class IndexRead {
  public:
   // Returns a ValidationError if the index is global and lacks an attribute that is to be
-  // returned. `table` must outlive the result.
+  // returned or that the filter tests. `table` must outlive the result.
   static absl::StatusOr<IndexRead> Plan(const model::TableSchema& table,
                                         const model::IndexCodec& index, bool all_attributes,
                                         const std::optional<model::Condition>& filter,

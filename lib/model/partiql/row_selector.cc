@@ -19,8 +19,7 @@ std::string ColumnName(const Path& column) {
 }
 
 absl::StatusOr<RowSelector> RowSelector::Make(const Conjunction& conditions,
-                                              std::vector<Path> columns,
-                                              std::set<std::string> hidden) {
+                                              std::vector<Path> columns) {
   std::map<std::string, const Path*> names;
   for (const Path& column : columns) {
     const auto [named, is_new] = names.emplace(ColumnName(column), &column);
@@ -32,7 +31,6 @@ absl::StatusOr<RowSelector> RowSelector::Make(const Conjunction& conditions,
   }
   RowSelector selector;
   selector.columns_ = std::move(columns);
-  selector.hidden_ = std::move(hidden);
   if (conditions.empty()) return selector;
   Expressions expressions;
   ASSIGN_OR_RETURN(const std::string text, ExpressionWriter(expressions).Condition(conditions));
@@ -45,11 +43,7 @@ absl::StatusOr<RowSelector> RowSelector::Make(const Conjunction& conditions,
 }
 
 bool RowSelector::Accepts(const Item& item) const {
-  if (!condition_.has_value()) return true;
-  if (hidden_.empty()) return condition_->Holds(&item);
-  Item visible = item;
-  for (const std::string& name : hidden_) visible.Erase(name);
-  return condition_->Holds(&visible);
+  return !condition_.has_value() || condition_->Holds(&item);
 }
 
 std::optional<Item> RowSelector::Select(Item item) const {
@@ -67,9 +61,7 @@ std::vector<std::string> RowSelector::AttributesRead() const {
   std::set<std::string> names;
   for (const Path& column : columns_) names.insert(column.front().name);
   if (condition_.has_value()) {
-    for (const Path* path : condition_->Paths()) {
-      if (!hidden_.contains(path->front().name)) names.insert(path->front().name);
-    }
+    for (const Path* path : condition_->Paths()) names.insert(path->front().name);
   }
   return {names.begin(), names.end()};
 }

@@ -6,7 +6,6 @@
 
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -25,9 +24,7 @@ class RowSelector {
  public:
   // The default selector returns every item unchanged.
   RowSelector() = default;
-  // The conditions take the attributes in `hidden` for absent.
-  static absl::StatusOr<RowSelector> Make(const Conjunction& conditions, std::vector<Path> columns,
-                                          std::set<std::string> hidden = {});
+  static absl::StatusOr<RowSelector> Make(const Conjunction& conditions, std::vector<Path> columns);
 
   // Returns nothing if the item fails a condition.
   std::optional<Item> Select(Item item) const;
@@ -41,7 +38,6 @@ class RowSelector {
   std::unique_ptr<Placeholders> placeholders_;  // `condition_` points into them
   std::optional<Condition> condition_;
   std::vector<Path> columns_;  // empty: all
-  std::set<std::string> hidden_;
 };
 
 }  // namespace ringleader::model::partiql

@@ -87,8 +87,8 @@ class SelectPlanner {
            absl::c_linear_search(index_->non_key_attributes, name);
   }
 
-  // A condition sees only what the index projects. DynamoDB refuses a condition on another
-  // attribute if the partition key is fixed at the top level, and otherwise takes it for absent.
+  // A condition would take an attribute that the index lacks for absent. DynamoDB refuses that only
+  // if the partition key is fixed at the top level.
   absl::Status CheckProjected() {
     std::vector<std::string> columns;
     for (const Path& column : statement_.columns) {
@@ -100,18 +100,13 @@ class SelectPlanner {
                                            " does not project [", absl::StrJoin(columns, ", "),
                                            "]"));
     }
-    for (const Term* condition : conditions_) AddAttributeNames(*condition, unprojected_);
-    std::erase_if(unprojected_, [this](const std::string& name) { return IsProjected(name); });
-    const auto fixes_partition = [this](const Term* condition) {
-      return EqualValue(*condition, *key_.front()) != nullptr ||
-             (condition->operation == "IN" &&
-              condition->operands.front().IsAttribute(key_.front()->name));
-    };
-    if (unprojected_.empty() || absl::c_none_of(conditions_, fixes_partition))
-      return absl::OkStatus();
+    std::set<std::string> unprojected;
+    for (const Term* condition : conditions_) AddAttributeNames(*condition, unprojected);
+    std::erase_if(unprojected, [this](const std::string& name) { return IsProjected(name); });
+    if (unprojected.empty()) return absl::OkStatus();
     return InvalidParameter(absl::StrCat("Secondary index ", statement_.index,
                                          " does not project one or more filter attributes: [",
-                                         absl::StrJoin(unprojected_, ", "), "]"));
+                                         absl::StrJoin(unprojected, ", "), "]"));
   }
 
   bool IsFixed(size_t position) const {
@@ -214,14 +209,13 @@ class SelectPlanner {
     if (UsesHigh(range)) plan_.keys[read].Set(":high", *range.high);
   }
 
-  // A node's filter may not name a key of a Query, and it would fetch what a local index lacks.
+  // A node's filter may not name a key of a Query.
   bool CanBeFilter(const Term& condition) const {
     if (plan_.operation == Plan::Operation::kGet) return false;
     std::set<std::string> names;
     AddAttributeNames(condition, names);
     return absl::c_none_of(names, [this](const std::string& name) {
-      return unprojected_.contains(name) ||
-             (plan_.operation == Plan::Operation::kQuery && IsKey(name));
+      return plan_.operation == Plan::Operation::kQuery && IsKey(name);
     });
   }
 
@@ -230,7 +224,7 @@ class SelectPlanner {
     Conjunction filtered;
     for (const Term* condition : conditions_)
       (CanBeFilter(*condition) ? filtered : selected).push_back(condition);
-    ASSIGN_OR_RETURN(plan_.rows, RowSelector::Make(selected, statement_.columns, unprojected_));
+    ASSIGN_OR_RETURN(plan_.rows, RowSelector::Make(selected, statement_.columns));
     // A Get fetches the whole item, because only whole items are cached.
     if (plan_.operation == Plan::Operation::kGet) return absl::OkStatus();
     ASSIGN_OR_RETURN(plan_.expressions.filter, writer_.Condition(filtered));
@@ -248,7 +242,6 @@ class SelectPlanner {
   const IndexSchema* const index_;
   std::vector<const KeyAttribute*> key_;  // of the table or index: partition key, then sort key
   size_t partition_attributes_ = 1;
-  std::set<std::string> unprojected_;  // the attributes of conditions that the index lacks
   std::unique_ptr<KeyBranches> branches_;
   std::vector<KeyBranch> reads_;  // none for a scan
   size_t listed_ = 0;  // the leading attributes of `key_` that have one value in each read

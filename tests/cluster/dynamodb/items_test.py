@@ -183,6 +183,27 @@ class WriteTest(GatewayTest):
 
 
 class PageTest(GatewayTest):
+    def test_no_filter_judges_by_an_attribute_that_its_index_lacks(self) -> None:
+        some = {**index("some", "team"), "Projection": {"ProjectionType": "INCLUDE", "NonKeyAttributes": ["note"]}}
+        table = self.cluster.create_table(
+            "id", "at", LocalSecondaryIndexes=[index("local", "id", "team", projection="KEYS_ONLY")],
+            GlobalSecondaryIndexes=[index("keys", "team", projection="KEYS_ONLY"), some, index("whole", "team")])
+        self.cluster.call("PutItem", TableName=table, Item=strings(id="a", at="1", team="t", note="n", deleted="yes"))
+
+        def count(operation: str, name: str, condition: str) -> int:
+            key = {"KeyConditionExpression": "id = :k" if name == "local" else "team = :k",
+                   "ExpressionAttributeValues": {":k": {"S": "a" if name == "local" else "t"}}}
+            return int(self.cluster.call(operation, TableName=table, IndexName=name, FilterExpression=condition,
+                                         **(key if operation == "Query" else {}))["Count"])
+
+        for operation in ("Query", "Scan"):
+            for name in ("keys", "some"):
+                with self.refused(INVALID, f"index {name} does not project one or more filter attributes: [deleted]"):
+                    count(operation, name, "attribute_not_exists(deleted.since)")
+            for name in ("local", "whole"):
+                self.assertEqual(count(operation, name, "attribute_not_exists(deleted)"), 0)
+            await_true(60, lambda: count(operation, "some", "attribute_exists(note)") == 1, lambda: "no entry")
+
     def test_pages_of_an_index_with_equal_keys_hold_each_item_once(self) -> None:
         table = self.cluster.create_table("id", GlobalSecondaryIndexes=[index("by-team", "team", "rank")])
         for number in range(10):

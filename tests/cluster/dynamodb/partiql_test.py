@@ -109,11 +109,10 @@ class SelectTest(StatementTest):
             with self.subTest(clauses), self.fails(INVALID, message):
                 self.selected(clauses)
 
-    def test_a_condition_sees_only_what_the_index_projects(self) -> None:
-        self.assertEqual(self.selected("WHERE n = 1", "$T.local"), [])
-        self.assertCountEqual(self.selected("WHERE n IS MISSING", "$T.local"), self.keys)
-        with self.fails(INVALID, "does not project one or more filter attributes: [n]"):
-            self.selected("WHERE pk = 'a' AND n IS MISSING", "$T.local")
+    def test_a_condition_names_only_what_the_index_projects(self) -> None:
+        for clauses in ("WHERE n = 1", "WHERE n IS MISSING", "WHERE pk = 'a' AND n IS MISSING"):
+            with self.subTest(clauses), self.fails(INVALID, "does not project one or more filter attributes: [n]"):
+                self.selected(clauses, "$T.local")
 
     def test_order_by_holds_across_pages_and_partition_keys(self) -> None:
         self.assertEqual(self.selected("WHERE pk IN ['c', 'a', 'b'] ORDER BY pk DESC, sk DESC", Limit=4),
