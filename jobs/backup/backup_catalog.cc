@@ -9,6 +9,7 @@
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "jobs/backup/backup_location.h"
+#include "jobs/backup/restorable_times.h"
 #include "model/item_codec.h"
 
 namespace ringleader::backup {
@@ -183,6 +184,7 @@ absl::StatusOr<std::vector<Backup>> BackupCatalog::List() {
         MarkFailed(backup, "the manifest of table " + member.table() + " is missing or unreadable");
     }
   }
+  EndHistoriesAtSuccessors(backups);
   return backups;
 }
 

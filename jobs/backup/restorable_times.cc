@@ -1,8 +1,10 @@
 #include "jobs/backup/restorable_times.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <tuple>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -109,6 +111,25 @@ absl::StatusOr<Backup> ChooseForTime(const std::vector<Backup>& backups, int64_t
   if (nearest.after_us)
     absl::StrAppend(&message, ". The nearest after it is ", TimeText(*nearest.after_us));
   return model::WithCause(model::ErrorCause::kRestoreTime, absl::InvalidArgumentError(message));
+}
+
+void EndHistoriesAtSuccessors(std::vector<Backup>& backups) {
+  std::map<std::pair<uint64_t, std::string>, std::vector<Backup*>> by_name;
+  for (Backup& backup : backups) {
+    if (backup.continuous() && backup.state() == Backup::STATE_AVAILABLE)
+      by_name[{backup.formation(), backup.table().name()}].push_back(&backup);
+  }
+  for (const auto& [name, histories] : by_name) {
+    for (Backup* const earlier : histories) {
+      const int64_t stored_us = earlier->latest_us();
+      for (const Backup* const later : histories) {
+        if (later->table().id() <= earlier->table().id() || later->time_us() > stored_us) continue;
+        const int64_t end_us = std::min(later->table().created_ms() * 1000, later->time_us()) - 1;
+        earlier->set_latest_us(
+            std::max(earlier->time_us(), std::min(earlier->latest_us(), end_us)));
+      }
+    }
+  }
 }
 
 Backup JoinWindow(Backup newest, std::vector<Backup> older) {

@@ -44,6 +44,10 @@ absl::StatusOr<coordinator::v1::Backup> ChooseForTime(
 coordinator::v1::Backup JoinWindow(coordinator::v1::Backup newest,
                                    std::vector<coordinator::v1::Backup> older);
 
+// Ends each history before the creation of the next table of its name, if their times overlap. A
+// history does not notice a successor that is deleted again before its last pass.
+void EndHistoriesAtSuccessors(std::vector<coordinator::v1::Backup>& backups);
+
 // Returns a time such as 2026-01-31T12:00:00.000000Z.
 std::string TimeText(int64_t time_us);
 

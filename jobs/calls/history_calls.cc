@@ -41,6 +41,9 @@ absl::Status TurnOn(const BackupCall& call, const coordinator::v1::Table& table,
   StoredJob next;
   if (history == nullptr) {
     RETURN_IF_ERROR(context.location.CheckWritable());
+    // The history of a deleted table of this name ends first, so that it is not taken for current.
+    if (const JobPtr earlier = RunningHistoryOf(context, table.name()))
+      RETURN_IF_ERROR(CatchUp(context, earlier->job.info().id()).status());
     ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View());
     next.job = NewHistoryJob(table, days, view.now_us, call.random);
   } else {

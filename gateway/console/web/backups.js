@@ -96,6 +96,10 @@ function restoreToTime(history) {
     if (!current.recording && (isLatest || Number(timeMs) > Date.parse(latestOf(current)))) {
       throw new Error(`This history has ended. The latest time that it can restore is ${latestOf(current)}.`);
     }
+    if (isLatest && backups.some((other) => other.continuous && other.formation === current.formation &&
+        other.table.name === current.table.name && Number(other.timeUs) > Number(current.timeUs))) {
+      throw new Error("A newer history of this name has begun. Restore that one, or give a time.");
+    }
     if (!isLatest && Number(timeMs) < Date.parse(earliestOf(current))) {
       throw new Error(`The earliest time that this history can restore is ${earliestOf(current)}.`);
     }

@@ -26,6 +26,17 @@ class RestoredTablesTest(unittest.TestCase):
         states = [job["state"] for job in self.cluster.json("job", "list") if job["kind"] == "history"]
         self.assertEqual(sorted(states), ["running", "succeeded"])
 
+    def test_each_history_of_a_name_restores_its_own_table_after_quick_deletions(self) -> None:
+        cluster = self.enterContext(BackupCluster(self.enterContext(tempfile.TemporaryDirectory())))
+        for number in (1, 2):
+            cluster.record_orders(number)
+            self.assertEqual(cluster.restored(f"scanned-{number}"), [number])
+            cluster.ringctl("table", "delete", "orders")
+        await_true(180, lambda: all(job["state"] == "succeeded" for job in cluster.json("job", "list")
+                                    if job["kind"] == "history"), lambda: cluster.json("job", "list"), every=1)
+        rows = sorted(cluster.json("backup", "list"), key=lambda row: row["arn"])
+        self.assertEqual([cluster.restored(f"row-{place}", row["until"]) for place, row in enumerate(rows)], [[1], [2]])
+
     def test_only_a_bucket_keeps_its_expiry_and_its_kept_keys_end(self):
         self.cluster.ringctl("kv", "put", "services", "lasting", "1")
         kept = {"key": "dead", "ringleader:kept": {"owner": 1, "term_ms": 6000}}

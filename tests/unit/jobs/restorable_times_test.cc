@@ -34,5 +34,23 @@ TEST(PassClocksTest, AJumpOfTheLeaderDuringThePassDoesNotHideANodeThatIsAhead) {
   EXPECT_TRUE(ClocksDisagree(clocks));
 }
 
+TEST(SuccessorsTest, AHistoryEndsBeforeTheNextTableOfItsName) {
+  const auto history = [](uint64_t table, uint64_t formation, int64_t created_s, int64_t until_s) {
+    coordinator::v1::Backup backup;
+    backup.set_continuous(true);
+    backup.set_state(coordinator::v1::Backup::STATE_AVAILABLE);
+    backup.set_formation(formation);
+    backup.mutable_table()->set_id(table);
+    backup.mutable_table()->set_created_ms(created_s * 1000);
+    backup.set_time_us((created_s + 1) * kSecond);
+    backup.set_latest_us(until_s * kSecond);
+    return backup;
+  };
+  std::vector backups = {history(1, 7, 0, 60), history(2, 7, 20, 70), history(3, 8, 30, 80)};
+  EndHistoriesAtSuccessors(backups);
+  EXPECT_EQ(backups[0].latest_us(), 20 * kSecond - 1);
+  EXPECT_EQ(backups[1].latest_us(), 70 * kSecond) << "the third table is of another cluster";
+}
+
 }  // namespace
 }  // namespace ringleader::backup
