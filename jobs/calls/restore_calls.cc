@@ -9,9 +9,9 @@
 #include "jobs/backup/restore_points.h"
 #include "jobs/calls/calls.h"
 #include "jobs/transfer/cluster_restore_job.h"
+#include "jobs/transfer/existing_tables.h"
 #include "jobs/transfer/export_files.h"
 #include "jobs/transfer/load_plan.h"
-#include "jobs/transfer/redis_tables.h"
 #include "jobs/transfer/transfers.h"
 #include "model/error_cause.h"
 #include "model/table_schema.h"
@@ -250,7 +250,8 @@ CallResult RestoreRedisDatabase(const BackupCall& call) {
                                           RedisTableName(request.target_database())));
   RETURN_IF_ERROR(PlanExactRestore(source.backup(), job));
   job.mutable_info()->set_parent(request.backup());  // this keeps the cluster backup
-  ASSIGN_OR_RETURN(JobStoreChange start, StartOfFill(context, job));
+  ASSIGN_OR_RETURN(JobStoreChange start,
+                   StartOfFill(context, job, source.backup().table().schema()));
   RETURN_IF_ERROR(context.job_store.Commit(std::move(start)).status());
   return ResponseWith(context, job);
 }

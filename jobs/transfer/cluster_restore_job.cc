@@ -10,9 +10,8 @@
 #include "common/base/status.h"
 #include "jobs/backup/backup_catalog.h"
 #include "jobs/backup/cluster_records.h"
+#include "jobs/transfer/existing_tables.h"
 #include "jobs/transfer/load_plan.h"
-#include "jobs/transfer/redis_tables.h"
-#include "model/large_items.h"
 
 namespace ringleader::backup {
 namespace {
@@ -27,11 +26,6 @@ absl::Status FinalIfTaken(const absl::Status& status) {
   return absl::IsFailedPrecondition(status) ? absl::DataLossError(status.message()) : status;
 }
 
-// Gateways fill the tables of scripts and messages by themselves, and clients can do without them.
-bool IsDispensable(const std::string& table) {
-  return model::IsReservedTable(table) && !IsRedisDatabase(table);
-}
-
 }  // namespace
 
 absl::Status CheckRoomFor(const JobContext& context, const v1::Manifest& manifest,
@@ -42,8 +36,14 @@ absl::Status CheckRoomFor(const JobContext& context, const v1::Manifest& manifes
         "single tables by their ARNs");
   }
   for (const v1::Manifest::Member& member : manifest.members()) {
-    if (!IsDispensable(member.table()))
-      RETURN_IF_ERROR(CheckFillable(context, view, member.table()));
+    const auto table =
+        std::ranges::find(view.tables, member.table(), &coordinator::v1::Table::name);
+    if (table == view.tables.end()) continue;
+    ASSIGN_OR_RETURN(const bool stays, HoldsOnlyLiveState(context, *table));
+    if (stays) continue;
+    const absl::StatusOr<v1::Manifest> source = context.backups.ReadStored(member.backup());
+    RETURN_IF_ERROR(FinalIfMissing(source.status()));
+    RETURN_IF_ERROR(CheckFillable(context, *table, source->backup().table().schema()));
   }
   return absl::OkStatus();
 }
@@ -90,7 +90,6 @@ absl::Status ClusterRestoreJob::RestoreAccess() {
 absl::Status ClusterRestoreJob::StartNextTable() {
   const v1::Manifest::Member& member = manifest_->members(record().children_size());
   ASSIGN_OR_RETURN(const coordinator::v1::Backup source, ReadMember(member));
-  ASSIGN_OR_RETURN(const ClusterView view, context_.catalog.View());
   v1::Job restore = NewJob(JobInfo::KIND_RESTORE, member.table(), children_us(),
                            crc32c::Value(info().id()) + record().children_size());
   restore.mutable_info()->set_parent(info().id());
@@ -99,8 +98,14 @@ absl::Status ClusterRestoreJob::StartNextTable() {
     return absl::DataLossError(planned.message());
   v1::Job next = record();
   next.add_children(restore.info().id());
-  absl::StatusOr<JobStoreChange> start = StartOfFill(context_, std::move(restore));
-  if (absl::IsFailedPrecondition(start.status()) && IsDispensable(member.table())) {
+  absl::StatusOr<JobStoreChange> start =
+      StartOfFill(context_, std::move(restore), source.table().schema());
+  // This comes second, because a client may create the table at any moment.
+  ASSIGN_OR_RETURN(const ClusterView view, context_.catalog.View({.table = member.table()}));
+  const absl::StatusOr<bool> stays =
+      view.tables.empty() ? false : HoldsOnlyLiveState(context_, view.tables[0]);
+  RETURN_IF_ERROR(stays.status());
+  if (*stays) {
     next.mutable_children()->rbegin()->clear();
     next.mutable_info()->add_notes(
         absl::StrCat("table ", member.table(), " is not restored, because it is in use"));

@@ -10,8 +10,8 @@
 #include "jobs/backup/backup_catalog.h"
 #include "jobs/backup/history_job.h"
 #include "jobs/backup/restore_points.h"
+#include "jobs/transfer/existing_tables.h"
 #include "jobs/transfer/load_plan.h"
-#include "jobs/transfer/redis_tables.h"
 #include "jobs/transfer/table_import.h"
 #include "jobs/transfer/transfers.h"
 
