@@ -1,7 +1,5 @@
 #include "coordinator/process.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
@@ -29,6 +27,7 @@
 #include "common/server/standard_services.h"
 #include "coordinator/auth/access_service.h"
 #include "coordinator/bootstrap/join_check.h"
+#include "coordinator/control/directory_id.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/job_host.h"
 #include "gateway/front_end.h"
@@ -136,17 +135,6 @@ absl::Status FitToDirectory(const ProcessSettings& settings, FileSystem& files, 
   asked.erase(settings.Advertise());
   return CheckJoin(identity, joined, GreetAndWait(network, asked),
                    settings.joins_itself || options.number != 0);
-}
-
-// Containers mount different directories at one path, so the inode is part of the name.
-absl::StatusOr<std::string> DirectoryIdOf(const std::string& directory) {
-  RETURN_IF_ERROR(CreateDirectories(PosixFileSystem(), directory));
-  std::error_code error;
-  const std::string path = std::filesystem::canonical(directory, error);
-  struct stat found = {};
-  if (error || stat(path.c_str(), &found) != 0)
-    return absl::FailedPreconditionError(absl::StrCat(directory, " cannot be examined"));
-  return absl::StrCat(path, ", inode ", found.st_ino);
 }
 
 // Two processes with the same result cannot listen at the same address at once.
@@ -370,6 +358,7 @@ absl::Status Process::Start() {
     parts.network = settings.in_process->Wrap(std::move(parts.network), settings.Advertise());
   CoordinatorOptions options = parts.access.AddTo(OptionsOf(settings));
   options.process = parts.standard->Probes();
+  RETURN_IF_ERROR(CreateDirectories(PosixFileSystem(), settings.data));
   ASSIGN_OR_RETURN(options.directory_id, DirectoryIdOf(settings.data));
   RETURN_IF_ERROR(
       FitToDirectory(settings, parts.encryption->file_system(), *parts.network, options));

@@ -7,6 +7,8 @@
 #include "common/base/logging.h"
 #include "common/net/address.h"
 #include "common/probes/mutants.h"
+#include "common/process/features.h"
+#include "coordinator/control/directory_id.h"
 #include "coordinator/metadata/former_addresses.h"
 #include "jobs/runner/record_keys.h"
 #include "ringleader/backup/v1/job.pb.h"
@@ -60,6 +62,14 @@ v1::Command MarkNode(const v1::NodeRecord& record, uint32_t cluster_version) {
 
 std::string HostOf(const std::string& address) { return address.substr(0, address.rfind(':')); }
 
+// A process that has just started may not have applied the raise of the version yet.
+std::string IdToStore(const std::string& id, const MemberList& members, const Metadata& metadata) {
+  const std::string& stored = members.identity().directory();
+  const bool has_birth_times = HasFeature(metadata.cluster_version(), feature::kBirthTimes) ||
+                               WithoutBirthTime(stored) != stored;
+  return has_birth_times ? id : std::string(WithoutBirthTime(id));
+}
+
 std::string OriginalAnswers(const std::string& address) {
   return absl::StrCat("this coordinator's data directory is a copy of the one that ", address,
                       " runs. ", kCopyAdvice);
@@ -88,7 +98,7 @@ void Relocation::Maintain() {
   if (store_.may_be_copied()) return JudgeDirectory();
   if (store_.is_settled()) {
     if (!settled_.has_value() || WaiterElapsed(*settled_, clock_.Now()) >= kStoreAddressAfter)
-      formation_.members().Settle(directory_);
+      formation_.members().Settle(IdToStore(directory_, formation_.members(), store_.metadata()));
     return;
   }
   if (!store_.leads()) leads_since_.reset();
@@ -205,7 +215,8 @@ bool Relocation::MayBeCopy() const {
   const MemberList& members = formation_.members();
   const std::string& former = members.former_address();
   const bool is_same_host = IsLoopback(former) || HostOf(former) == HostOf(members.own_address());
-  return !former.empty() && (!is_same_host || members.identity().directory() != directory_);
+  return !former.empty() &&
+         (!is_same_host || !IsSameDirectory(members.identity().directory(), directory_));
 }
 
 std::vector<v1::Command> Relocation::CommandsToSettle() const {

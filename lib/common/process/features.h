@@ -27,7 +27,12 @@ constexpr bool HasFeature(uint32_t cluster_version, const Feature& needed) {
 absl::Status RequireFeature(uint32_t cluster_version, const Feature& needed,
                             absl::string_view subjects);
 
-namespace feature {}  // namespace feature
+namespace feature {
+
+// A coordinator stores its directory's birth time. Release 0.13 would take that for a copy's id.
+inline constexpr Feature kBirthTimes{14};
+
+}  // namespace feature
 }  // namespace ringleader
 
 #endif  // RINGLEADER_COMMON_PROCESS_FEATURES_H_

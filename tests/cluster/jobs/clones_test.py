@@ -6,6 +6,7 @@ from pathlib import Path
 
 from backup_cluster import BackupCluster
 from cluster import await_true, free_port
+from small_disk import SmallDisk
 
 WAIT_S = 180
 
@@ -76,6 +77,25 @@ class ClonesTest(unittest.TestCase):
         self.start()
         self.cluster.await_health(WAIT_S)
         self.assertEqual(self.cluster.restored("third"), [1, 2, 3])
+
+    def test_a_copy_with_the_same_path_and_inode_raises_an_alarm(self) -> None:
+        """The first folder of each new file system has the same inode."""
+        words = self.cluster.commands["coordinator-0"]
+        volume, source = Path(self.cluster.directory, "volume"), Path(words[words.index("--data") + 1])
+        words[words.index("--data") + 1] = str(volume / "data")
+        inodes = set()
+        self.stop()
+        for image in ("first", "second"):
+            with SmallDisk(str(volume), 64):
+                inodes.add(shutil.copytree(source, volume / "data").stat().st_ino)
+                self.start()
+                self.await_alarm("confirm-move")
+                self.cluster.ringctl("cluster", "confirm-move")
+                await_true(WAIT_S, lambda: any(bytes(volume) in path.read_bytes() for path in volume.glob("data/*")
+                                               if path.is_file()), lambda: "the directory's id is not stored")
+                self.stop()
+                source = shutil.copytree(volume / "data", Path(self.cluster.directory, image))
+        self.assertEqual(len(inodes), 1)
 
     def test_a_copied_directory_and_a_new_address_raise_an_alarm_until_the_move_is_confirmed(self):
         words = self.cluster.commands["coordinator-0"]
