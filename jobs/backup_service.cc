@@ -192,7 +192,8 @@ async::Task<> BackupService::RunLane(bool loads) {
   }
 }
 
-// A location that cannot be read changes no verdict. The jobs report that themselves.
+// A location that cannot be read changes no verdict. The jobs report that themselves, and the
+// session reports a token that cannot be written.
 async::Task<> BackupService::RenewTokens() {
   for (bool is_first = true;; is_first = false) {
     async::Future<absl::StatusOr<std::string>> renewed =

@@ -122,6 +122,8 @@ JobLane::Options JobSession::LaneOptions(bool loads, StripedCounter& failures) {
 
 std::vector<std::string> JobSession::Alarms() {
   std::vector<std::string> alarms;
+  if (std::string trouble = location_.TokenTrouble(); !trouble.empty())
+    alarms.push_back(std::move(trouble));
   for (const JobPtr& stored : job_store_.Jobs()) {
     const JobInfo info = monitor_.Describe(stored->job);
     if (!info.alarm().empty())

@@ -58,8 +58,7 @@ BackupLocation::BackupLocation(ObjectStore* store, LocationWatch& watch, JobStor
       waits_(waits),
       clock_(clock),
       writer_(writer),
-      marker_(absl::StrCat("clusters/", writer.formation)),
-      token_file_(absl::StrCat("clusters/", writer.formation, ".writer")) {}
+      marker_(absl::StrCat("clusters/", writer.formation)) {}
 
 template <typename Result>
 Result BackupLocation::Call(absl::FunctionRef<Result(ObjectStore&)> call) {
@@ -107,12 +106,57 @@ absl::StatusOr<bool> BackupLocation::HasMarker() {
                    "accept-location`"));
 }
 
+std::string BackupLocation::TokenFile(uint64_t generation) const {
+  return absl::StrCat(marker_, ".writer", generation == 0 ? "" : absl::StrCat(".", generation));
+}
+
+// Generations have no gaps, so doubling and then halving the step finds the last of many.
+absl::Status BackupLocation::FindNewestGeneration() {
+  const uint64_t known = generation_;
+  uint64_t newest = known;
+  bool is_doubling = true;
+  for (uint64_t step = 1; step > 0; step = is_doubling ? step * 2 : step / 2) {
+    ASSIGN_OR_RETURN(const bool exists, Exists(TokenFile(newest + step)));
+    newest += exists ? step : 0;
+    is_doubling &= exists;
+  }
+  if (newest != known) generation_ = newest;
+  return absl::OkStatus();
+}
+
 absl::StatusOr<WriterToken> BackupLocation::ReadToken() {
+  RETURN_IF_ERROR(FindNewestGeneration());
   const auto text = Call<absl::StatusOr<std::string>>(
-      [&](ObjectStore& store) { return store.Get(token_file_, kWriterTokenBytesMax); });
+      [&](ObjectStore& store) { return store.Get(TokenFile(generation_), kWriterTokenBytesMax); });
+  if (absl::IsNotFound(text.status())) generation_ = 0;  // the location has been replaced
   if (absl::IsNotFound(text.status()) || absl::IsOutOfRange(text.status())) return WriterToken();
   RETURN_IF_ERROR(text.status());
   return DecodeWriterToken(*text);
+}
+
+// A bucket may refuse to replace an object, under a retention policy or a limit on its versions.
+absl::Status BackupLocation::PutToken(const WriterToken& token) {
+  const auto put_as = [&](uint64_t generation) {
+    return Call<absl::Status>([&](ObjectStore& store) {
+      return store.Put(TokenFile(generation), EncodeWriterToken(token));
+    });
+  };
+  const uint64_t generation = generation_;
+  absl::Status put = put_as(generation);
+  if (!put.ok() && !MUTANT("token-needs-overwrite") &&
+      Exists(TokenFile(generation)).value_or(false) && put_as(generation + 1).ok()) {
+    put = absl::OkStatus();
+  }
+  if (absl::IsNotFound(put) || absl::IsOutOfRange(put)) put = absl::UnavailableError(put.message());
+  MutexLock lock(mutex_);
+  return token_put_ = put;
+}
+
+std::string BackupLocation::TokenTrouble() const {
+  MutexLock lock(mutex_);
+  if (token_put_.ok()) return "";
+  return absl::StrCat("no backup is written, because the cluster cannot renew its token ",
+                      TokenFile(generation_), ": ", token_put_.message());
 }
 
 // The token has a file of its own, because a renewal must not put the marker into an empty mount
@@ -125,13 +169,9 @@ absl::Status BackupLocation::WriteTokenAfter(const WriterToken& found,
   known.set_name(location);
   known.set_writer_sequence(token.sequence);
   known.set_writer(token.writer);
-  absl::Status written = job_store_.Commit({.location = known}).status();
-  if (!written.ok() && !absl::IsAborted(written)) return written;
-  if (written.ok()) {
-    written = Call<absl::Status>(
-        [&](ObjectStore& store) { return store.Put(token_file_, EncodeWriterToken(token)); });
-  }
-  return written.ok() ? written : absl::UnavailableError(written.message());
+  const absl::Status committed = job_store_.Commit({.location = known}).status();
+  if (absl::IsAborted(committed)) return absl::UnavailableError(committed.message());
+  return committed.ok() ? PutToken(token) : committed;
 }
 
 bool BackupLocation::IsRenewed(const WriterToken& token) const {
@@ -164,9 +204,15 @@ std::string BackupLocation::ObstacleOf(const WriterToken& token) const {
       "one of the two another --backup-location.");
 }
 
+// A copy could not notice a writer whose token stays the same, so a failed renewal is repeated.
 absl::Status BackupLocation::CheckWriter() {
-  ASSIGN_OR_RETURN(const WriterToken token, ReadToken());
-  const std::string obstacle = ObstacleOf(token);
+  std::string obstacle;
+  if (TokenTrouble().empty()) {
+    ASSIGN_OR_RETURN(const WriterToken token, ReadToken());
+    obstacle = ObstacleOf(token);
+  } else {
+    ASSIGN_OR_RETURN(obstacle, RenewToken());
+  }
   return obstacle.empty() ? absl::OkStatus() : absl::UnavailableError(obstacle);
 }
 
@@ -190,8 +236,9 @@ absl::Status BackupLocation::Accept() {
                      watch_.name(), ". Stop it, and try again after ",
                      kMissedRenewalsMax * writer_.period / std::chrono::seconds(1), " seconds"));
   }
-  const absl::Status put =
-      Call<absl::Status>([&](ObjectStore& store) { return store.Put(marker_, kMarkerText); });
+  ASSIGN_OR_RETURN(const bool has_marker, Exists(marker_));
+  const auto mark = [&](ObjectStore& store) { return store.Put(marker_, kMarkerText); };
+  const absl::Status put = has_marker ? absl::OkStatus() : Call<absl::Status>(mark);
   if (!put.ok()) return absl::UnavailableError(put.message());
   return WriteTokenAfter(token, watch_.name());
 }
@@ -237,8 +284,9 @@ absl::StatusOr<std::vector<std::string>> BackupLocation::List(const std::string&
   return names;
 }
 
+// Only a deletion can make room for the token in a full location.
 absl::Status BackupLocation::Delete(const std::string& name) {
-  RETURN_IF_ERROR(CheckWriter());
+  if (absl::Status may = CheckWriter(); !may.ok() && !IsLocationFull(may)) return may;
   return Call<absl::Status>([&](ObjectStore& store) { return store.Delete(name); });
 }
 

@@ -1,13 +1,15 @@
 // BackupLocation is the object store of the backups, checked against a marker that this cluster has
 // put there. An empty mount point or another bucket lacks the marker. It then counts as
 // unavailable, so that no file is written to it and no backup is taken for lost. It also
-// refuses every change while its token names a copy of this cluster as its writer.
+// refuses every change while its token names a copy of this cluster as its writer, or cannot be
+// renewed.
 //
 // NOT_FOUND and OUT_OF_RANGE pass through. Every other error is UNAVAILABLE and names the location.
 // Thread-safe. Methods block.
 #ifndef RINGLEADER_JOBS_BACKUP_BACKUP_LOCATION_H_
 #define RINGLEADER_JOBS_BACKUP_BACKUP_LOCATION_H_
 
+#include <atomic>
 #include <map>
 #include <string>
 #include <vector>
@@ -76,6 +78,8 @@ class BackupLocation : public ObjectStore {
   // Writes a new token, if this cluster uses the location. Returns why no job may run if another
   // writer has it, kWatchingToken if that is not known yet, and otherwise an empty string.
   absl::StatusOr<std::string> RenewToken();
+  // Returns a sentence if the last attempt to write the token has failed, or else an empty string.
+  std::string TokenTrouble() const;
 
  private:
   template <typename Result>
@@ -83,7 +87,10 @@ class BackupLocation : public ObjectStore {
   absl::StatusOr<bool> Exists(const std::string& name);
   // Returns false if the store may become the location without an operator's command.
   absl::StatusOr<bool> HasMarker();
+  std::string TokenFile(uint64_t generation) const;
+  absl::Status FindNewestGeneration();
   absl::StatusOr<WriterToken> ReadToken();
+  absl::Status PutToken(const WriterToken& token);
   absl::Status WriteTokenAfter(const WriterToken& found, const std::string& location);
   bool IsRenewed(const WriterToken& token) const;
   bool MustWatch(const WriterToken& token) const;
@@ -98,7 +105,9 @@ class BackupLocation : public ObjectStore {
   const Clock& clock_;
   const Writer writer_;
   const std::string marker_;
-  const std::string token_file_;
+  std::atomic<uint64_t> generation_ = 0;  // of the token's newest file that has been seen
+  mutable Mutex mutex_;
+  absl::Status token_put_ ABSL_GUARDED_BY(mutex_);  // the outcome of the last attempt
 };
 
 }  // namespace ringleader::backup

@@ -45,6 +45,7 @@ absl::Status SimulatedObjectStore::Put(const std::string& name, absl::string_vie
   pending_write_ = name;
   RETURN_IF_ERROR(Travel());
   pending_write_.clear();
+  if (refuses_overwrites_ && Current().contains(name)) return absl::PermissionDeniedError(name);
   Current()[name] = std::string(content);
   simulation_.Trace(content.size());
   return Travel();

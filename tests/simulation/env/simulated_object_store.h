@@ -29,6 +29,8 @@ class SimulatedObjectStore : public ObjectStore {
   void Fail(double chance, Duration span);
   void Stall(Duration span) { stalled_until_ = simulation_.now() + span; }
   void Swap(Duration span) { swapped_until_ = simulation_.now() + span; }
+  // From now on no object can be replaced, as under a retention policy.
+  void RefuseOverwrites() { refuses_overwrites_ = true; }
   void Heal() { failing_until_ = stalled_until_ = swapped_until_ = Duration(0); }
 
   // Returns the name of the latest write that has begun, or "" once a write has had its effect.
@@ -46,6 +48,7 @@ class SimulatedObjectStore : public ObjectStore {
   Objects real_;
   Objects other_;
   std::string pending_write_;
+  bool refuses_overwrites_ = false;
   double failure_chance_ = 0;
   Duration failing_until_{0};
   Duration stalled_until_{0};

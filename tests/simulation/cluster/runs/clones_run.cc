@@ -91,6 +91,7 @@ class ClonesRun {
     RETURN_IF_ERROR(Put(original_, 1));
     if (scene_ != Scene::kOldMajority)
       RETURN_IF_ERROR(Await([this] { return Ask(original_, "UpdateContinuousBackups", true); }));
+    if (random_.Chance(0.4)) original_.backup_location().RefuseOverwrites();
     Idle(3, 25);
     ClusterOptions options = original_.options();
     options.backup_location = &location_;
