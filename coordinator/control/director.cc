@@ -22,6 +22,7 @@
 #include "coordinator/placement/capacity_shares.h"
 #include "coordinator/placement/old_splits.h"
 #include "coordinator/sickness/verdict.h"
+#include "jobs/regions/removed_items.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -523,6 +524,10 @@ v1::StatusResponse Director::DescribeHealth(bool with_round_trips) const {
   for (std::string& warning : ClockWarnings()) health.add_warnings(std::move(warning));
   for (std::string& warning : balancer_.splits().hindered().Warnings())
     health.add_warnings(std::move(warning));
+  for (const auto& [id, record] : store_.metadata().tables()) {
+    if (std::string warning = regions::RemovedItemsWarning(record.table()); !warning.empty())
+      health.add_warnings(std::move(warning));
+  }
   if (const auto spread = clock_rates_.Measure(); spread.is_excessive())
     health.add_alarms(spread.Alarm());
   gateways_.AddTo(health, now);

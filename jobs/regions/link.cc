@@ -77,6 +77,7 @@ v1::WorkReport Link::Report(Duration now) const {
     worst.set_stall_ms(std::max(worst.stall_ms(), jobs::MillisOf(part->Stall(now))));
     worst.set_ahead_ms(std::max(worst.ahead_ms(), part->report().ahead_ms()));
     worst.set_is_drained(worst.is_drained() && part->report().is_drained());
+    worst.set_awaits_table(worst.awaits_table() || part->report().awaits_table());
     if (worst.error().empty()) worst.set_error(part->report().error());
   }
   return worst;

@@ -8,6 +8,7 @@
 #include "common/probes/mutants.h"
 #include "jobs/regions/backdated.h"
 #include "jobs/regions/history.h"
+#include "jobs/regions/removed_items.h"
 #include "jobs/runner/recoveries.h"
 #include "model/item_codec.h"
 
@@ -185,10 +186,16 @@ std::optional<v1::ChangeJobs> Replica::Plan(const jobs::ClusterView& view) {
     }
   }
   std::optional<v1::ChangeJobs> change = PlanReplica(facts);
+  if (!change.has_value() && std::ranges::any_of(peers_, [this](const auto& each) {
+        return HasCurrentLink(each.second, table_) &&
+               each.second.link->Report(Now()).awaits_table();
+      })) {
+    *change.emplace().mutable_create_table() = TableOfRemovedItems(table_);
+  }
   if (!change.has_value()) change_error_.clear();
   if (change_error_.empty()) changeable_at_ = Now();
   if (!change.has_value()) return change;
-  if (change_error_.empty()) LogChange(table_, *change);
+  if (change_error_.empty() && !change->has_create_table()) LogChange(table_, *change);
   if (facts.repair != 0 && change->update_table().replication().repair() == facts.repair) {
     const v1::ReplicaLinks links = RepairRecord(view);
     term_.SetLinks(table_.name(), &links, *change);

@@ -11,7 +11,7 @@
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "jobs/regions/backdated.h"
-#include "jobs/regions/replicated_writes.h"
+#include "jobs/regions/removed_items.h"
 #include "model/item_codec.h"
 
 namespace ringleader::regions {
@@ -75,6 +75,7 @@ v1::WorkReport Sender::Report(bool /*needs_state*/) {
   report.set_stall_ms(jobs::MillisOf(Now() - advanced_at_));
   report.set_error(model::Readable(error_));
   report.set_is_drained(IsDrained());
+  report.set_awaits_table(awaits_table_);
   // The clock catches up while an idle shard is not read.
   for (const auto& [shard, mark] : marks_)
     report.set_ahead_ms(std::max(report.ahead_ms(), jobs::MillisOf(mark.ahead_until - Now())));
@@ -304,17 +305,25 @@ async::Task<absl::Status> Sender::SendNext(Batch& batch) {
     call_bytes_ = std::clamp(2 * bytes, call_bytes_, kCallBytesMax);
   }
   CO_RETURN_IF_ERROR(answer.status());
-  if (request.finds_deleted() && !answer->deleted().empty()) {
-    LogInfo("the repair of table ", table_.name(), " deletes ", answer->deleted_size(),
-            " items that ", request.region(), " knows as deleted");
-    CO_ASSIGN_OR_RETURN(const Records tombstones,
-                        TombstonesOf(table_, request.records(), answer->deleted()));
-    CO_RETURN_IF_ERROR(co_await ApplyRecords(runtime_, table_, tombstones));
-  }
+  if (request.finds_deleted() && !answer->deleted().empty())
+    CO_RETURN_IF_ERROR(co_await RemoveItems(request.records(), answer->deleted()));
   sent_records_ += end - std::exchange(batch.sent, end);
   backoff_.Reset();
   if (batch.error.empty()) advanced_at_ = Now();
   co_return absl::OkStatus();
+}
+
+async::Task<absl::Status> Sender::RemoveItems(const Records& records,
+                                              const RecordIndexes& indexes) {
+  CO_ASSIGN_OR_RETURN(const Records tombstones, TombstonesOf(table_, records, indexes));
+  if (!MUTANT("repair-keeps-no-copy")) {
+    const absl::Status kept = co_await KeepRemovedItems(runtime_, table_, records, indexes);
+    awaits_table_ = absl::IsNotFound(kept);
+    CO_RETURN_IF_ERROR(kept);
+  }
+  LogInfo("the repair of table ", table_.name(), " removes ", indexes.size(), " items that ",
+          peer_.peer.name(), " lacks");
+  co_return co_await ApplyRecords(runtime_, table_, tombstones);
 }
 
 void Sender::Finish(Batch& batch) {

@@ -18,6 +18,7 @@
 
 #include "common/async/backoff.h"
 #include "jobs/regions/region_term.h"
+#include "jobs/regions/replicated_writes.h"
 
 namespace ringleader::regions {
 
@@ -59,6 +60,8 @@ class Sender : public jobs::Work {
   void TakeShard(const v1::ReplicaLink::Shard& shard, data::v1::Response& response, Batch& batch);
   // Sends as many of the remaining records as fit in one call.
   async::Task<absl::Status> SendNext(Batch& batch);
+  // Removes the items of those records that the peer knows as deleted, and keeps a copy of each.
+  async::Task<absl::Status> RemoveItems(const Records& records, const RecordIndexes& indexes);
   void Finish(Batch& batch);
   async::Task<> Watch(uint64_t shard, uint64_t next);
 
@@ -82,6 +85,7 @@ class Sender : public jobs::Work {
   size_t call_bytes_;  // adapts to the link
   uint64_t sent_records_ = 0;
   std::string error_;
+  bool awaits_table_ = false;  // for the copies of removed items
   async::Signal readable_{runtime_.loop()};
   std::optional<async::Scope> watches_{std::in_place};
   async::Scope scope_;

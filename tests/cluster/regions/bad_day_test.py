@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import shutil
 import socket
 import socketserver
@@ -192,7 +193,7 @@ class BadDayTest(unittest.TestCase):
         self.set_west_clocks("+0")
         self.copy_disks(self.folder, west.cluster.directory)
         # West dates these puts hours before east's complete time. Before it notices the reset, its coordinator
-        # restarts and its clock steps.
+        # restarts and its clock steps. The repair therefore takes the first put for an old item.
         west.put("orders", "after")
         time.sleep(3)  # A repair also keeps the writes of the last 2 s before a start.
         west.cluster.kill("coordinator-0")
@@ -205,8 +206,10 @@ class BadDayTest(unittest.TestCase):
         introduce(east, west)  # East replaces the connections that failed while west was down.
         west.await_repair("orders")
         west.put("orders", "repaired")
-        self.assertEqual(set(await_equal("orders", east, west)),
-                         {"lost-own", "lost-other", "after", "confirmed", "repaired"})
+        self.assertEqual(set(await_equal("orders", east, west)), {"lost-own", "lost-other", "confirmed", "repaired"})
+        (kept,) = re.findall(r"The table (\S+) has them", west.warnings())
+        self.assertEqual(set(west.items(kept)), {"old", "last", "after"})
+        west.cluster.ringctl("table", "delete", kept)
         self.set_west_clocks("+7h")
         await_true(60, lambda: east.rows("replica", "list")[0]["state"] == "active", east.warnings)
         await_true(60, lambda: not east.warnings() + west.warnings(), east.warnings)

@@ -1,10 +1,12 @@
 #include "tests/simulation/regions/backdated_reset.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/calls/errors.h"
 #include "common/base/status.h"
@@ -35,7 +37,10 @@ class BackdatedReset {
     Put("contested", std::nullopt);
     const int64_t written_us = NowMicros();
     Pause();
-    if (!has_memory && random.Chance(0.5)) RestartCoordinators();
+    if (!has_memory && random.Chance(0.5)) {
+      RestartCoordinators();
+      stays_["undetected"].reset();  // the repair takes this start for the reset
+    }
     Write(peers_.front(), DeleteById(kGlobalTable, "contested"));
     Pause();
     // With two peers, only the first one drops the tombstone of the contested item.
@@ -100,11 +105,29 @@ class BackdatedReset {
     return read.found();
   }
 
+  // Succeeds if a table about which health warns has the item.
+  absl::Status CheckKept(const std::string& key) {
+    ASSIGN_OR_RETURN(
+        const auto status,
+        world_.site(site_).world->administration().Administer<coordinator::v1::StatusResponse>(
+            "Status", coordinator::v1::StatusRequest()));
+    for (const coordinator::v1::TableUsage& table : status.tables()) {
+      const auto names_it = [&table](const std::string& warning) {
+        return absl::StrContains(warning, absl::StrCat("The table ", table.name(), " has them"));
+      };
+      if (std::ranges::any_of(status.warnings(), names_it) &&
+          world_.site(site_).client->Execute(GetById(table.name(), key)).found())
+        return absl::OkStatus();
+    }
+    return absl::UnavailableError(key + " is removed, and no copy is kept");
+  }
+
   absl::Status Check() {
     for (const auto& [key, stays] : stays_) {
       ASSIGN_OR_RETURN(const bool has, Has(site_, key));
       if (has != stays.value_or(has))
         return absl::UnavailableError(key + (has ? " has come back" : " is lost"));
+      if (!has && key != "contested") RETURN_IF_ERROR(CheckKept(key));
       for (const size_t peer : peers_) {
         ASSIGN_OR_RETURN(const bool peer_has, Has(peer, key));
         if (peer_has != has) return absl::UnavailableError("the regions differ at " + key);

@@ -12,7 +12,8 @@
 namespace ringleader::simulation {
 
 // Resets `site`, and checks that its repair keeps the new writes and no old item that the peers
-// lack. The members must have settled, and no fault or workload may run. Waits.
+// lack. It must keep a copy of each item that it removes. The members must have settled, and no
+// fault or workload may run. Waits.
 void CheckBackdatedReset(RegionWorld& world, const std::set<size_t>& members, size_t site,
                          Random& random);
 
