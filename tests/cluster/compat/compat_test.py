@@ -12,6 +12,9 @@ killed during transfers between the items of `accounts`, and while a lock had a 
 
 compat/cluster-f2ea83c.tar.xz holds a cluster of version 12 with three coordinators. It was killed after two splits,
 with receipts, a kept key, a held lock and an unfinished export.
+
+compat/cluster-95b7529.tar.xz holds a cluster of version 13 with three coordinators. Its bucket `catalog` was split
+twice before keys were deleted and overwritten. It was killed during transfers, with a held lock and two waiters.
 """
 
 import base64
@@ -38,8 +41,8 @@ def unpacked(archive: str) -> Cluster:
     return cluster
 
 
-def config_of(cluster: Cluster) -> dict[str, Any]:
-    entries = json.loads(cluster.ringctl("--output", "json", "kv", "entries", "config").stdout)["entries"]
+def config_of(cluster: Cluster, bucket: str = "config") -> dict[str, Any]:
+    entries = json.loads(cluster.ringctl("--output", "json", "kv", "entries", bucket).stdout)["entries"]
     return {each["key"]: each["value"] for each in entries}
 
 
@@ -58,10 +61,10 @@ class CompatTest(unittest.TestCase):
         cluster = Cluster(nodes=3, partitions=8)
         subprocess.run(["tar", "-xf", ARCHIVE, "--no-same-owner", "-C", cluster.directory], check=True)
         with cluster:
-            self.assertEqual(cluster.status()["cluster_version"], 12)
+            self.assertEqual(cluster.status()["cluster_version"], 13)
             self.expect_all_items(cluster)
             cluster.ringctl("cluster", "version", "--raise")
-            self.assertGreater(cluster.status()["cluster_version"], 12)
+            self.assertGreater(cluster.status()["cluster_version"], 13)
             self.expect_all_items(cluster)
             for name in cluster.commands:
                 cluster.kill(name)
@@ -78,7 +81,7 @@ class CompatTest(unittest.TestCase):
         expected = json.loads(Path(cluster.directory, "expected.json").read_text())
         tokens = [expected["last_token"]]
         with cluster:
-            self.assertEqual(cluster.status()["cluster_version"], 12)
+            self.assertEqual(cluster.status()["cluster_version"], 13)
             for step in (("health",), ("cluster", "version", "--raise"), ("locks", "prune", "--unused-s", "0")):
                 cluster.ringctl(*step)
                 entries = json.loads(cluster.ringctl("--output", "json", "kv", "entries", "settings").stdout)["entries"]
@@ -90,15 +93,21 @@ class CompatTest(unittest.TestCase):
                 self.assertGreater(tokens[-1], tokens[-2])
 
     def test_a_cluster_that_was_killed_during_transfers_opens_whole(self) -> None:
-        cluster = unpacked("cluster-2aa870e4.tar.xz")
+        self.expect_buckets_and_accounts(unpacked("cluster-2aa870e4.tar.xz"), "config")
+
+    def test_the_last_release_opens_whole(self) -> None:
+        self.expect_buckets_and_accounts(unpacked("cluster-95b7529.tar.xz"), "config", "catalog")
+
+    def expect_buckets_and_accounts(self, cluster: Cluster, *buckets: str) -> None:
         expected = json.loads(Path(cluster.directory, "expected.json").read_text())
-        tokens = [expected["last_token"]]
+        tokens = [int(expected["last_token"])]
         with cluster:
             self.assertEqual((cluster.status()["cluster_version"], len(cluster.partitions())),
-                             (12, expected["partitions"]))
+                             (13, expected.get("partitions", 3)))
             for step in (("health",), ("cluster", "version", "--raise")):
                 cluster.ringctl(*step)
-                self.assertEqual(config_of(cluster), expected["config"])
+                for bucket in buckets:
+                    self.assertEqual(config_of(cluster, bucket), expected[bucket])
                 accounts = cluster.exported("accounts")
                 self.assertEqual((len(accounts), sum(each.get("n", 0) for each in accounts)),
                                  (expected["accounts"], expected["sum"]))
@@ -106,12 +115,12 @@ class CompatTest(unittest.TestCase):
                                                   "echo $RINGLEADER_LOCK_TOKEN").stdout))
                 self.assertGreater(tokens[-1], tokens[-2])
 
-    def test_the_last_release_opens_whole_and_its_kept_key_ends(self) -> None:
+    def test_a_cluster_with_receipts_opens_whole_and_its_kept_key_ends(self) -> None:
         cluster = unpacked("cluster-f2ea83c.tar.xz")
         expected = json.loads(Path(cluster.directory, "expected.json").read_text())
         tokens = [int(expected["last_token"])]
         with cluster:
-            for step, version in ((("health",), 12), (("cluster", "version", "--raise"), 13)):
+            for step, version in ((("health",), 13), (("cluster", "version", "--raise"), 14)):
                 cluster.ringctl(*step)
                 self.assertEqual(cluster.status()["cluster_version"], version)
                 await_true(120, lambda: config_of(cluster) == expected["config"], lambda: config_of(cluster))

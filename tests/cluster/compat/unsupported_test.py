@@ -10,7 +10,7 @@ from pathlib import Path
 from cluster import BIN, Cluster, await_true
 
 OLD_BIN = os.environ.get("RING_TEST_OLD_BIN", f"{BIN}/claimed")
-WAYS = r"release 0\.12\.0 and run `ringctl cluster version --raise --to 12`, or stop all servers"
+WAYS = r"release 0\.13\.0 and run `ringctl cluster version --raise --to 13`, or stop all servers"
 
 
 class OldCluster(Cluster):
@@ -23,7 +23,7 @@ class OldCluster(Cluster):
         self.commands[name][0] = f"{folder}/{Path(self.commands[name][0]).name}"
 
     def launcher(self, name: str) -> list[str]:
-        return ["env", "RINGLEADER_CLAIMED_VERSIONS=1-11"]
+        return ["env", "RINGLEADER_CLAIMED_VERSIONS=1-12"]
 
     def files(self, name: str) -> dict[Path, bytes]:
         return {path: path.read_bytes() for path in Path(self.directory, name).rglob("*") if path.is_file()}
@@ -52,7 +52,7 @@ class UnsupportedTest(unittest.TestCase):
                                            "--admin-listen", cluster.admin_address("gateway")]
             self.assert_refused(cluster, "gateway")
             self.assertRegex(cluster.ringctl("--timeout-ms", "3000", "scan", "things", check=False).stderr, WAYS)
-            self.assertLess(cluster.status()["cluster_version"], 12)
+            self.assertLess(cluster.status()["cluster_version"], 13)
 
     def test_an_old_node_blocks_the_opening_until_it_is_upgraded(self) -> None:
         def health() -> str:
@@ -67,9 +67,9 @@ class UnsupportedTest(unittest.TestCase):
                 cluster.start(name)
             await_true(120, lambda: health().count(" runs 1 to ") == 1, health)
             self.assertIn(f"at {cluster.node_addresses['node-2']} runs 1 to ", health())
-            self.assertLess(cluster.status()["cluster_version"], 12)
+            self.assertLess(cluster.status()["cluster_version"], 13)
             cluster.kill("node-2")
             cluster.install("node-2", BIN)
             cluster.start("node-2")
             cluster.await_health(120)
-            self.assertEqual(cluster.status()["cluster_version"], 12)
+            self.assertEqual(cluster.status()["cluster_version"], 13)

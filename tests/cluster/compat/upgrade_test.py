@@ -9,7 +9,7 @@ import unittest
 from cluster import BIN, Cluster, await_true
 from history import History
 
-OLD, NEW, NEWER = "12-12", "12-13", "13-14"
+OLD, NEW, NEWER = "13-13", "13-14", "14-15"
 
 
 class MixedCluster(Cluster):
@@ -38,7 +38,7 @@ class MixedCluster(Cluster):
         return self.ringctl("cluster", "version").stdout
 
     def runs(self, name):
-        """What the cluster knows that the newest process of this name can run, as `12-13`."""
+        """What the cluster knows that the newest process of this name can run, as `13-14`."""
         status = self.status()
         if name in self.node_addresses:
             found = [node for node in status["nodes"] if node["address"] == self.node_addresses[name]][-1]
@@ -65,39 +65,39 @@ class UpgradeTest(unittest.TestCase):
         with MixedCluster(OLD, nodes=3, coordinators=3, partitions=8) as cluster, \
                 History(cluster, "--caching", "4", "--reads-percent", "80", "--operations-min", "1000", seconds=900) as history:
             names = list(cluster.commands)
-            self.assertIn("cluster version 12", cluster.version())
+            self.assertIn("cluster version 13", cluster.version())
             for name in names[:-1]:
                 cluster.replace(name, NEW)
             # One old process is left: nothing begins, and it is named.
             refused = cluster.raised()
             self.assertNotEqual(refused.returncode, 0)
             self.assertIn(cluster.node_addresses[names[-1]], refused.stderr)
-            self.assertIn("runs 12 to 12", refused.stderr)
+            self.assertIn("runs 13 to 13", refused.stderr)
             # Back, a node and a coordinator: the new build has left nothing behind that an old one can't read.
             for name in ("coordinator-1", "node-0"):
                 cluster.replace(name, OLD)
             for name in ("coordinator-1", "node-0", names[-1]):
                 cluster.replace(name, NEW)
-            self.assertIn("cluster version 12", cluster.version())
+            self.assertIn("cluster version 13", cluster.version())
             raised = cluster.raised()
             self.assertEqual(raised.returncode, 0, raised.stderr)
-            self.assertIn("cluster version 13", raised.stdout)
+            self.assertIn("cluster version 14", raised.stdout)
             # No way back: neither a node nor a coordinator of an old build starts.
             for name in ("node-1", "coordinator-0"):
                 said = self.refused_start(cluster, name, OLD)
-                self.assertIn("cluster version 13" if name == "node-1" else "at version 13", said)
+                self.assertIn("cluster version 14" if name == "node-1" else "at version 14", said)
                 self.assertIn("another build has to be installed", said)
                 cluster.claims[name] = NEW
                 cluster.start(name)
                 cluster.await_health(60)
-            lower = cluster.raised("--to", "12")
+            lower = cluster.raised("--to", "13")
             self.assertNotEqual(lower.returncode, 0)
             self.assertIn("never falls", lower.stderr)
             # The next upgrade goes the same way.
             for name in names:
                 cluster.replace(name, NEWER)
             self.assertEqual(cluster.raised().returncode, 0)
-            self.assertIn("cluster version 14", cluster.version())
+            self.assertIn("cluster version 15", cluster.version())
             time.sleep(1)
             result = history.stop()
             print(result)
@@ -105,11 +105,11 @@ class UpgradeTest(unittest.TestCase):
 
     def test_a_node_of_an_old_build_without_data_is_refused_with_a_word_about_it(self):
         with MixedCluster(NEW, nodes=1, replicas=1, partitions=4) as cluster:
-            self.assertIn("cluster version 13", cluster.version())  # a fresh cluster has all that its builds can do
+            self.assertIn("cluster version 14", cluster.version())  # a fresh cluster has all that its builds can do
             cluster.define_node("late")
             words = [f"{BIN}/claimed/ring-node", *cluster.commands["late"][1:]]
             late = subprocess.run(["env", f"RINGLEADER_CLAIMED_VERSIONS={OLD}", *words], capture_output=True, text=True,
                                   timeout=60)
             self.assertEqual(late.returncode, 2)
-            self.assertIn("this build runs cluster versions 12 to 12, and the cluster is at version 13",
+            self.assertIn("this build runs cluster versions 13 to 13, and the cluster is at version 14",
                           late.stdout + late.stderr)

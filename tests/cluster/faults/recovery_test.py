@@ -160,7 +160,7 @@ class LostMetadataTest(unittest.TestCase):
         _, execute, _ = runbook("All coordinators are lost")
         cluster = Cluster(nodes=1, replicas=1, partitions=1)
         newest = cluster.commands["coordinator-0"]
-        cluster.commands["coordinator-0"] = ["env", "RINGLEADER_CLAIMED_VERSIONS=12-12",
+        cluster.commands["coordinator-0"] = ["env", "RINGLEADER_CLAIMED_VERSIONS=13-13",
                                              f"{BIN}/claimed/ring-coordinator", *newest[1:]]
         with cluster:
             create(cluster, 1)
@@ -169,7 +169,7 @@ class LostMetadataTest(unittest.TestCase):
             shutil.rmtree(f"{cluster.directory}/coordinator-0")
             start_without_metadata(cluster, ["coordinator-0"])
             await_plan(cluster, execute, "The metadata is restored")
-            self.assertEqual(cluster.status()["cluster_version"], 12)
+            self.assertEqual(cluster.status()["cluster_version"], 13)
             # The older build can still take over.
             cluster.kill("coordinator-0")
             cluster.commands["coordinator-0"] = older
