@@ -15,6 +15,9 @@ from compose_cluster import (BIN, COMPOSE, ENGINE_FOLDER, IMAGE, LAST_RELEASE, C
 from docker_engine import ROOT, Engine
 
 RELEASE = "93e9c44"
+# The changelog's step for a cluster of that release.
+KEEP_PROJECT = ("docker compose down; printf '%s\\n' COMPOSE_PROJECT_NAME=deploy RING_COMPOSE_REDIS_0=6379 "
+                "RING_COMPOSE_EXAMPLE=off >> .env; docker compose down")
 ITEMS = [{"id": f"item-{number}"} for number in range(200)]
 SERVERS = {"coordinator-0", "coordinator-1", "coordinator-2", "node-0", "node-1", "node-2", "node-3"}
 
@@ -73,21 +76,10 @@ class EarlierReleaseTest(unittest.TestCase):
             cluster.shell("docker compose down --timeout 1; rm -r deploy")
             cluster.copy_files()
             cluster.copy_programs()
-            # The clone has no trace of the cluster, so setup can only mention the remedy.
-            notice = cluster.shell("docker compose build setup >&2; docker compose run --rm -T setup")
-            self.assertRegex(notice, "new, empty cluster.*earlier-release.env")
-            cluster.shell("docker compose down; echo COMPOSE_PROJECT_NAME=deploy >> .env")
-            self.follow_remedy("Redis on port 6379")
+            cluster.shell(KEEP_PROJECT)
+            cluster.run("deploy/upgrade")
             self.check_cluster(SERVERS - {"node-3"})
             await_that("Redis answers", lambda: cluster.run("redis-cli", "ping", check=False).stdout == "PONG\n")
-
-    def test_the_remedy_starts_no_empty_cluster(self) -> None:
-        """The cluster had another name than `deploy`."""
-        with self.cluster as cluster:
-            cluster.environment["RING_IMAGE"] = "ringleader-runtime"
-            cluster.shell("cat deploy/docker/earlier-release.env >> .env")
-            self.refusal("the project 'deploy' has no data")
-            self.check_that_no_server_has_started()
 
     def test_a_windows_clone_has_unix_line_ends(self) -> None:
         with self.cluster:
@@ -155,7 +147,7 @@ class EarlierReleaseTest(unittest.TestCase):
         self.assertIn("run: deploy/upgrade", cluster.failure(COMPOSE, "up", "-d"))
         self.assertIn("another project name", cluster.failure("deploy/upgrade"))
         self.assertEqual(cluster.servers(), running)
-        self.follow_remedy("another project name", check=False)
+        cluster.shell(KEEP_PROJECT)
         self.follow_remedy("RING_COMPOSE_NODE_3=on")
         self.check_cluster()
         self.assertEqual((cluster.checkout / "deploy/secure/secrets/master.keys").read_text(), self.keys)
