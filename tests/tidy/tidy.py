@@ -101,6 +101,16 @@ OWN_WRITERS = {
     "standalone/temporary_directory.cc": "names a lock",
     "gateway/redis/scripts/script_pool.cc": "opens /dev/null",
 }
+# The ways to put our code in the place of a library's, in sources and in CMake's files.
+REPLACES_SYMBOL = re.compile(r'--(wrap|defsym)\b|\b__(wrap|real)_\w+|\bRTLD_NEXT\b|\bextern "C"|\b_*asm_*\s*\(\s*"'
+                             r"|\bnamespace (leveldb|grpc|grpc_core|google|absl)\b[\w:]* \{$")
+# The files that may use them, and why. A library is otherwise used through its public interface.
+OWN_SYMBOLS = {
+    "client/board/": "exports its own functions to interpreters",
+    "gateway/redis/scripts/interpreter.cc": "declares the entry points of Lua's C modules",
+    "gateway/redis/scripts/string_hash.cc": "keeps scripts from flooding Lua 5.1's table of strings",
+}
+WRAPPED_SYMBOLS = ["luaS_newlstr"]
 UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b|\b[Ff]or now\b")
 LINE_LENGTH_MAX = 100
 FUNCTION_LENGTH_MAX = 70
@@ -222,6 +232,18 @@ def check_writers(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
                            "or give the reason in OWN_WRITERS of tests/tidy/tidy.py")
 
 
+def check_replaced_symbols(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
+    """The product replaces no function of a library, and defines nothing in a library's namespace."""
+    if path.startswith(("tests/", *OWN_SYMBOLS)):
+        return
+    for number, line in enumerate(lines, 1):
+        code = re.sub(rf"--wrap=({'|'.join(WRAPPED_SYMBOLS)})\b", "", line.split("//")[0])
+        match = REPLACES_SYMBOL.search(code)
+        # A header may declare a library's class, so that it need not include the library.
+        if match and not (path.endswith(".h") and match.group(0).startswith("namespace")):
+            yield number, f"{match.group(0)}: use the library's public interface, and replace none of its symbols"
+
+
 def check_finished(path, lines):
     """Nothing is left for later in the code."""
     for number, line in enumerate(lines, 1):
@@ -238,7 +260,8 @@ def check_guard(path, lines):
         yield 1, f"the include guard should be {guard}"
 
 
-RULES = [check_layering, check_sub_folders, check_lengths, check_banned, check_writers, check_finished, check_guard]
+RULES = [check_layering, check_sub_folders, check_lengths, check_banned, check_writers, check_replaced_symbols,
+         check_finished, check_guard]
 
 
 def check_format(paths):
@@ -267,8 +290,8 @@ def advise_on_sizes(paths: list[str]) -> Iterator[str]:
             yield f"{folder} has {count} source files; consider sub-folders"
 
 
-def source_files():
-    listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "*.cc", "*.h"], cwd=ROOT,
+def source_files(patterns=("*.cc", "*.h")):
+    listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", *patterns], cwd=ROOT,
                             capture_output=True, text=True, check=True).stdout.split()
     return [path for path in listed if os.path.exists(f"{ROOT}/{path}")]
 
@@ -276,10 +299,11 @@ def source_files():
 def main():
     paths = source_files()
     findings_by_rule = {rule: [] for rule in RULES}
-    for path in paths:
+    build_files = source_files(("*CMakeLists.txt", "*.cmake"))
+    for path in paths + build_files:
         with open(f"{ROOT}/{path}", encoding="utf-8") as file:
             lines = file.read().split("\n")
-        for rule in RULES:
+        for rule in [check_replaced_symbols] if path in build_files else RULES:
             findings_by_rule[rule] += [(path, number, message) for number, message in rule(include_name(path), lines)]
     # Other versions break some lines differently, and Debian 13 lacks this one.
     checks_format = " version 14." in subprocess.check_output(["clang-format", "--version"], text=True)

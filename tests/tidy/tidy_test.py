@@ -12,6 +12,15 @@ def findings(rule, path, text):
 
 
 class TidyTest(unittest.TestCase):
+    def test_a_replaced_symbol_is_found(self):
+        for path, line in (("node/CMakeLists.txt", "target_link_options(a INTERFACE -Wl,--wrap=${symbol})"),
+                           ("common/a.cc", 'extern "C" int accept4(int listener, sockaddr* address) {'),
+                           ("node/a.cc", 'void* original = dlsym(RTLD_NEXT, "read");'),
+                           ("node/a.cc", "namespace leveldb {"), ("node/a.cc", 'void Add() asm("_ZN7leveldb3AddEv");')):
+            self.assertTrue(findings(tidy.check_replaced_symbols, path, line), line)
+            self.assertFalse(findings(tidy.check_replaced_symbols, "tests/a.cc", line), line)
+        self.assertFalse(findings(tidy.check_replaced_symbols, "node/a.h", "namespace leveldb {"))
+
     def test_layers_point_down_only(self):
         self.assertTrue(findings(tidy.check_layering, "common/a.h", '#include "model/item.h"'))
         self.assertTrue(findings(tidy.check_layering, "replication/a.h", '#include "model/item.h"'))
