@@ -262,11 +262,11 @@ SUITES = [
           exclusive=True, alone=True, group="compose"),
     Suite("images", "The images of deploy/release", scripts("packages", "images"), 300, "sdks packaging docker", ALL,
           targets="all", waits=True, exclusive=True, group="deployment"),
-    Suite("lint", "clang-tidy, flake8, mypy and shellcheck on new files; clang's lock analysis",
+    Suite("lint", "clang-tidy, flake8, mypy and shellcheck on new files; the tools' lock analysis",
           [*scripts("tidy", "lint"), ["python3", "tests/tidy/lint.py"]], 850, "lint examples", FULL, targets="all",
           seconds_max=2700, reads_whole_tree=True),
 
-    Suite("address", "One real cluster under the address sanitizer serves every interface through a failover",
+    Suite("address", "clang's lock analysis of the servers; every interface through a failover, under the sanitizer",
           scripts("cluster/core", "sanitized"), 60, "clang sdks packaging", FULL, preset="address",
           targets="ring-node ring-coordinator", clients="ringctl ring-history", waits=True),
     Suite("asan", "The tests of unit-first under the address and undefined-behaviour sanitizers", [], 60, tier=ALL,

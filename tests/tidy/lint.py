@@ -1,5 +1,5 @@
 """Runs clang-tidy, flake8, mypy and shellcheck on the sources that lint_exempt.txt does not list, and clang's
-lock analysis on the sources of the product, old or new.
+lock analysis on the product's sources, old or new, that the suite `address` does not compile with it.
 
 clang-tidy needs a configured build/ with its generated headers. Each linter counts as one test. Both clang tools skip
 a file that has passed before with the same content, project headers, compiler flags and configuration; the results are
@@ -30,6 +30,8 @@ PLUGIN_SOURCE = "tests/tidy/project_scope.cc"
 # clang parses the library headers again for each unit, so few large units are much faster.
 UNIT_SOURCES_MAX = 64
 LANGUAGES_BY_SUFFIX = {".cc": "c++", ".h": "c++", ".py": "python", ".sh": "shell"}
+# The suite `address` builds the node and the coordinator with clang, which analyses their locks.
+OUTSIDE_THE_SERVERS = ("tools/", "client/connection/", "client/serving/board", "gateway/main.cc")
 # Only special test programs are compiled with these.
 SPECIAL_DEFINITIONS = ("-DRINGLEADER_MUTANTS", "-DRINGLEADER_CLAIMED_VERSIONS")
 
@@ -225,12 +227,17 @@ def flake8(paths: list[str]) -> str:
 
 
 def mypy(paths: list[str]) -> str:
-    # One run for each file, because scripts in different folders may share a module name. As a namespace package, the
-    # folder redis/ would hide the Python library of that name.
-    return "".join(findings_of(["mypy", "--disallow-untyped-defs", "--ignore-missing-imports",
-                                "--no-namespace-packages", "--follow-imports=silent",
-                                f"--cache-dir={BUILD / 'mypy'}", path])
-                   for path in paths if not is_test(path))
+    # Modules in different folders may share a name, and every script without a suffix is the module __main__.
+    groups: dict[str, list[str]] = {}
+    for path in paths:
+        if not is_test(path):
+            groups.setdefault(os.path.dirname(path) if path.endswith(".py") else path, []).append(path)
+
+    def check(group: list[str]) -> str:
+        return findings_of(["mypy", "--disallow-untyped-defs", "--ignore-missing-imports", "--no-namespace-packages",
+                            "--follow-imports=silent", f"--cache-dir={BUILD / 'mypy'}", *group])
+
+    return in_parallel(check, list(groups.values()))
 
 
 def shellcheck(paths: list[str]) -> str:
@@ -247,7 +254,8 @@ def main() -> int:
     languages = {path: language_of(path) for path in chosen or new_paths()}
     passed = failed = 0
     runs = [(linter, [path for path in languages if languages[path] == language]) for language, linter in LINTERS]
-    product = [path for path in chosen or all_paths() if path.endswith(".cc") and not path.startswith("tests/")]
+    unanalysed = chosen or [path for path in all_paths() if path.startswith(OUTSIDE_THE_SERVERS)]
+    product = [path for path in unanalysed if path.endswith(".cc") and not path.startswith("tests/")]
     for linter, paths in [*runs, (lock_analysis, product)]:
         if not paths:
             continue
