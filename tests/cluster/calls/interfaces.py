@@ -153,6 +153,10 @@ class DynamoDb(Interface):
     def get(self, table: str, key: str) -> Call:
         return self.send(self.get_request(table, key))
 
+    def batch_get(self, table: str, keys: list[str]) -> Call:
+        asked = {table: {"Keys": [{"key": {"S": key}} for key in keys], "ConsistentRead": True}}
+        return self.send(self.request("BatchGetItem", self.body(RequestItems=asked)))
+
     def put(self, table: str, key: str, value: bytes) -> Call:
         item = {"key": {"S": key}, "value": {"S": "VALUE"}}
         return self.send(self.request("PutItem", self.body(value, TableName=table, Item=item)))
@@ -174,6 +178,8 @@ class DynamoDb(Interface):
 
 class Console(DynamoDb):
     """A write needs the version of an existing item."""
+
+    exempt = {**DynamoDb.exempt, "batches": "The console and the shared calls of `kv.proto` read one item at a time."}
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
@@ -223,6 +229,9 @@ class Redis(Interface):
 
     def get(self, table: str, key: str) -> Call:
         return self.send(table, "GET", key)
+
+    def batch_get(self, table: str, keys: list[str]) -> Call:
+        return self.send(table, "MGET", *keys)
 
     def put(self, table: str, key: str, value: bytes) -> Call:
         return self.send(table, "SET", *((value, key) if len(value) >= self.oversized_bytes else (key, value)))
@@ -297,6 +306,7 @@ class KeyValue(Grpc):
 class SharedCalls(KeyValue):
     """Each call travels in a stream of KeyValue.Calls. A watch does not."""
 
+    exempt = {"batches": Console.exempt["batches"]}
     OUTCOMES = {0: "ok", 7: "denied", 8: "throttled"}
 
     @staticmethod
@@ -349,6 +359,10 @@ class Data(Grpc):
 
     def get(self, table: str, key: str) -> Call:
         return self.execute(table, self.get_operation(key))
+
+    def batch_get(self, table: str, keys: list[str]) -> Call:
+        gets = b"".join(field(1, field(3, table.encode()) + self.get_operation(key)) for key in keys)
+        return self.send("data.v1.Data/Execute", field(18, gets))
 
     def put(self, table: str, key: str, value: bytes, timeout: int = 0) -> Call:
         item = self.item({"key": key.encode(), "value": value})

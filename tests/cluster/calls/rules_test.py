@@ -83,9 +83,6 @@ class GatewayRules(unittest.TestCase):
     def store(self, interface, table, key, value):
         await_true(WAIT_S, lambda: interface.store(table, key, value) == "ok", lambda: f"{key} is not stored")
 
-
-@for_every_interface
-class LoadRules(GatewayRules):
     def tearDown(self):
         """The peak is that of the process's whole life, so it also covers the mix of all earlier tests."""
         status = Path(f"/proc/{self.cluster.processes['gateway'].pid}/status").read_text()
@@ -93,6 +90,9 @@ class LoadRules(GatewayRules):
         print(f"(peak {peak_mib} MiB) ", end="")
         self.assertLessEqual(peak_mib, MEMORY_MIB)
 
+
+@for_every_interface
+class LoadRules(GatewayRules):
     @rule("memory")
     def oversized_requests_are_refused(self, interface):
         value = b"x" * interface.oversized_bytes
@@ -239,6 +239,24 @@ class OutageRules(GatewayRules):
             self.assertFalse(all(call.is_answered() for call in stuck[:15]))
             for call in stuck:
                 call.leave()
+        self.await_no_work()
+
+    @rule("batches")
+    def batches_that_wait_for_a_frozen_node_keep_within_the_memory(self, interface):
+        dead, *alive = (self.key_at(interface, "heavy", node) for node in ["node-1"] + ["node-0"] * 6)
+        for key in alive:
+            self.store(interface, "heavy", key, LARGE)
+        self.cluster.pause("node-1")
+        try:
+            calls = [interface.batch_get("heavy", [dead, *alive]) for _ in range(100)]
+            other = self.open(type(interface))
+            self.assertIn(LARGE, self.await_ok(lambda: other.get("heavy", alive[0])))
+            # Each half second, the waiting calls are set aside and further ones start. Less time only tests less.
+            time.sleep(5)
+        finally:
+            self.cluster.resume("node-1")
+        for call in calls:
+            call.result()
         self.await_no_work()
 
     @rule("heavy neighbour")
