@@ -30,10 +30,14 @@ bool Holds(Board& board, const Claim& claim, int64_t expires_boot_ns, int64_t& b
          boot_now < expires_boot_ns;
 }
 
-// The agent ends all tickets before it publishes another offset, so the offset is loaded first.
+// The agent ends all tickets before it publishes another offset, so the offset is loaded first. A
+// stall between the two clocks looks like a jump ahead, which a later boot time therefore confirms.
 bool HasWallClockJumped(int64_t wall_offset_ns, int64_t boot_now) {
-  const int64_t jump_ns = ReadNs(CLOCK_REALTIME) - boot_now - wall_offset_ns;
-  return wall_offset_ns != 0 && (jump_ns > kWallJumpMinNs || jump_ns < -kWallJumpMinNs);
+  if (wall_offset_ns == 0) return false;
+  const int64_t boot_by_wall = ReadNs(CLOCK_REALTIME) - wall_offset_ns;
+  if (boot_by_wall < boot_now - kWallJumpMinNs) return true;
+  return boot_by_wall > boot_now + kWallJumpMinNs &&
+         boot_by_wall > ReadNs(CLOCK_BOOTTIME) + kWallJumpMinNs;
 }
 
 // The count saturates, so that the cache line of a hot slot stays shared between processors.

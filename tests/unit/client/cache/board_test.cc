@@ -27,12 +27,8 @@ class BoardTest : public testing::Test {
     cache_.Insert(key, std::nullopt, 1, DeadlineIn(kHour, kHour), 1);
     return writer_->ClaimOf(cache_.Lend(key).value()).value();
   }
-  // A check also fails if its thread stalls between two clocks, which looks like a jump of one.
   bool Checks(const std::string& ticket) {
-    for (int attempt = 0; attempt < 2; ++attempt) {
-      if (ringleader_board_check(mapped_, ticket.data(), ticket.size()) == 1) return true;
-    }
-    return false;
+    return ringleader_board_check(mapped_, ticket.data(), ticket.size()) == 1;
   }
   bool IsValid(const std::vector<Claim>& claims) {
     return Checks(writer_->TicketOf(claims, Duration::max()));
