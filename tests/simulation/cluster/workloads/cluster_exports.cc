@@ -29,7 +29,7 @@ void Exports::Begin() {
     current_ = {.table = random_.Chance(0.8) ? Bank::kTable : Ledger::kTable,
                 .asked_us = ledger_.TrueMicros()};
     renewed_us_ = current_.asked_us;
-    longest_pause_us_ = 0;
+    lapsed_us_.reset();
     request_.Clear();
     request_.set_table(current_.table);
     request_.set_request_id(random_.Next() | 1);
@@ -37,9 +37,13 @@ void Exports::Begin() {
   });
 }
 
-// A call can still succeed while the end of a snapshot whose lease has run out is being committed.
-int64_t Exports::LongestPauseMicros() const {
-  return std::max(longest_pause_us_, ledger_.TrueMicros() - renewed_us_);
+int64_t Exports::LeaseMicros() const {
+  return backup::MicrosOf(world_.options().jobs->snapshot_lease);
+}
+
+// The clocks drift, so the lease is only about as long as its setting.
+bool Exports::HasLeaseLapsed() const {
+  return ledger_.TrueMicros() - renewed_us_ >= LeaseMicros() / 10 * 9;
 }
 
 void Exports::Send(const std::string& method) {
@@ -50,7 +54,7 @@ void Exports::Send(const std::string& method) {
     const bool is_answered = answer.ok() && response.ParseFromString(*answer);
     const coordinator::v1::Outcome& outcome = response.outcome();
     if (is_answered && outcome.error() == coordinator::v1::ERROR_NONE) {
-      longest_pause_us_ = LongestPauseMicros();
+      if (HasLeaseLapsed()) lapsed_us_ = ledger_.TrueMicros();
       renewed_us_ = sent_us;
       return Take(method, std::move(response));
     }
@@ -59,10 +63,10 @@ void Exports::Send(const std::string& method) {
         outcome.error() == coordinator::v1::ERROR_CONFLICT ||
         (outcome.error() == coordinator::v1::ERROR_INVALID && method != "BeginSnapshot");
     if (!is_final) return Later([this, method] { Send(method); });
-    // The clocks drift, so the lease is only about as long as its setting.
-    const int64_t lease_us = backup::MicrosOf(world_.options().jobs->snapshot_lease);
-    const bool has_cause = LongestPauseMicros() >= lease_us / 2 ||
-                           absl::StrContains(outcome.message(), "enlarge the disk");
+    // Calls still succeed while the end of a lapsed snapshot is being committed.
+    const bool was_ending = lapsed_us_.has_value() && renewed_us_ < *lapsed_us_ + LeaseMicros() / 2;
+    const bool has_cause =
+        HasLeaseLapsed() || was_ending || absl::StrContains(outcome.message(), "enlarge the disk");
     if (!absl::StrContains(outcome.message(), "has ended") || !has_cause) {
       world_.Violation(absl::StrCat("exports: a fault has ended one: ", outcome.message()));
     }

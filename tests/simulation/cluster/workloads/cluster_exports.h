@@ -33,8 +33,9 @@ class Exports {
   std::vector<Export>& finished() { return finished_; }
 
  private:
+  int64_t LeaseMicros() const;
+  bool HasLeaseLapsed() const;
   void Begin();
-  int64_t LongestPauseMicros() const;
   // Repeats the call at any coordinator until it is answered.
   void Send(const std::string& method);
   void Take(const std::string& method, coordinator::v1::BackupResponse response);
@@ -49,8 +50,8 @@ class Exports {
   coordinator::v1::BackupRequest request_;
   Export current_;
   std::optional<snapshot::PageMerger> merger_;
-  int64_t renewed_us_ = 0;        // when the last call that has succeeded was sent
-  int64_t longest_pause_us_ = 0;  // between the earlier calls of this export
+  int64_t renewed_us_ = 0;            // when the last call that has succeeded was sent
+  std::optional<int64_t> lapsed_us_;  // when a call last succeeded after a whole lease
   std::vector<Export> finished_;
 };
 
