@@ -69,20 +69,23 @@ function(ringleader_group name)
   endforeach()
 endfunction()
 
-# ringleader_mutants(TARGET): the program gets the mutants of lib/common/probes/mutants.h. The groups that have some are
-# compiled once more, as its own objects; these stand before the libraries, which so are asked for the others only.
+# ringleader_mutants(TARGET DEPS ...): a program that links TARGET gets the mutants of lib/common/probes/mutants.h. The
+# groups that have some are compiled once more, and stand before the libraries, which so are asked for the others only.
 # After all libraries. A source that gets its first mutant is found when CMake runs next.
 function(ringleader_mutants target)
+  cmake_parse_arguments(arg "" "" "DEPS" ${ARGN})
   get_property(sources GLOBAL PROPERTY RINGLEADER_MUTATED_SOURCES)
-  target_sources(${target} PRIVATE ${sources} ${PROJECT_SOURCE_DIR}/lib/common/probes/mutants.cc)
+  add_library(${target} OBJECT EXCLUDE_FROM_ALL ${sources} ${PROJECT_SOURCE_DIR}/lib/common/probes/mutants.cc)
+  ringleader_profile(${target} plain)
   get_property(groups GLOBAL PROPERTY RINGLEADER_MUTATED_GROUPS)
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   foreach(source group IN ZIP_LISTS sources groups)
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
   endforeach()
-  target_compile_definitions(${target} PRIVATE RINGLEADER_MUTANTS)
+  target_link_libraries(${target} PUBLIC ${arg_DEPS})
+  target_compile_definitions(${target} PUBLIC RINGLEADER_MUTANTS)
   # The linker may take a library's object all the same, for a weak symbol. The first definition then counts.
-  target_link_options(${target} PRIVATE -Wl,--allow-multiple-definition)
+  target_link_options(${target} INTERFACE -Wl,--allow-multiple-definition)
 endfunction()
 
 # ringleader_claimed_versions(TARGET): the program claims to run other cluster versions than it does, for tests

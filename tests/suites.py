@@ -239,7 +239,7 @@ SUITES = [
           [[SCENARIOS, f"--gtest_filter={LONG_SCENARIOS}"]], 300, tier=ALL, group="soak"),
     Suite("mutants", "The simulator finds deliberate bugs, and no product contains them",
           [["python3", "tests/simulation/tools/mutants.py", "suite", "build"]], 900, "git", ALL,
-          targets="cluster_tests ring-sim ring-sim-mutants", group="mutants"),
+          targets="cluster_tests ring-sim ring-sim-mutants unit-mutants", group="mutants"),
     Suite("large", "100 simulated nodes and 50 gateways lose a zone",
           [["build/bin/ring-sim", "--world", "large", "--seed", "1"]], 600, tier=ALL, seconds_max=1800, group="soak"),
     Suite("storage", "One bad block on one of three disks", STORAGE_FAULTS, 30, tier=FULL),

@@ -43,7 +43,14 @@ add_dependencies(checks ring-sim)
 ringleader_check(worlds simulation python3 tests/simulation/tools/worlds.py $<TARGET_FILE:ring-sim> 1 3)
 
 # The same with deliberate faults in the production code, one of which can be switched on: docs/internals/testing.md.
-ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS ${worlds})
-set_target_properties(ring-sim-mutants PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/mutants
+ringleader_mutants(mutated_objects DEPS ${worlds})
+ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS mutated_objects)
+# The unit tests that tools/mutants.py names for the mutants that seeds rarely find.
+set(sources cluster/interrupted_work_test.cc coordinator/metadata_test.cc node/cache/lease_gate_test.cc
+  node/cache/partition_cache_test.cc node/checked_time_test.cc node/lost_terms_test.cc node/partition_world.cc)
+list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/tests/unit/)
+add_executable(unit-mutants ${sources})
+ringleader_profile(unit-mutants test)
+target_link_libraries(unit-mutants PRIVATE mutated_objects GTest::gmock GTest::gtest_main)
+set_target_properties(ring-sim-mutants unit-mutants PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/mutants
                       EXCLUDE_FROM_ALL ON)
-ringleader_mutants(ring-sim-mutants)

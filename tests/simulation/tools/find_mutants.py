@@ -14,7 +14,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from mutants import MUTANTS, checker_of
+from mutants import CAUGHT_BY_TESTS, MUTANTS, checker_of
 
 
 @dataclass
@@ -56,14 +56,15 @@ def find(binary: str, runs: list[Run], name: str) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build")
-    parser.add_argument("names", nargs="*", help="of mutants; the default is all")
+    parser.add_argument("names", nargs="*", help="of mutants; the default is all that have no unit test")
     parser.add_argument("--first", type=int, default=1, help="the first seed")
     parser.add_argument("--seeds", type=int, default=1000, help="of each world")
     arguments = parser.parse_intermixed_args()
     if unknown := set(arguments.names) - {mutant.name for mutant in MUTANTS}:
         parser.error(f"there is no mutant {', '.join(sorted(unknown))}")
     binary = f"{arguments.build}/bin/mutants/ring-sim-mutants"
-    wanted = [mutant for mutant in MUTANTS if not arguments.names or mutant.name in arguments.names]
+    names = arguments.names or {mutant.name for mutant in MUTANTS} - set(CAUGHT_BY_TESTS)
+    wanted = [mutant for mutant in MUTANTS if mutant.name in names]
     outcomes: list[bool] = []
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         for world in sorted({mutant.world for mutant in wanted}):

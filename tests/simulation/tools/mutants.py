@@ -263,6 +263,18 @@ MUTANTS = [
 ]
 QUICK_SEEDS = 150
 
+# Seeds rarely find these mutants, so a unit test must fail with each. tests/simulation/CMakeLists.txt lists the files.
+CAUGHT_BY_TESTS = {
+    "late-time-is-fresh": "CheckedTimeTest.ALateMessageDoesNotMakeTheLatestTimeEarly",
+    "orphan-takes-any-entry": "LostTermsTest.BatchesOfTwoTermsAtOneIndexAreBothAnswered",
+    "plans-unfenced": "Metadata.OlderReportsAndPlansChangeNothing",
+    "resume-skips": "InterruptedWorkTest.ARestoreResumesWithTheFirstFileThatItHadNotLoaded",
+    "revocation-not-awaited": "LeaseGateTest.OneRevocationEndsAllGrantsOfASession",
+    "shrinks-held": "PartitionCacheTest.ErasAreClosedWhereNothingIsHeld",
+    "unanswered-home-aborts": "InterruptedWorkTest.AParticipantKeepsItsLocksWhileTheHomeDoesNotAnswer",
+    "unknown-called-refused": "LostTermsTest.BatchesOfTwoTermsAtOneIndexAreBothAnswered",
+}
+
 
 def placed():
     """Names of the mutants in the source."""
@@ -369,10 +381,22 @@ def check_traces(build):
     return wrong
 
 
+def check_test(build: str, name: str) -> list[str]:
+    """The mutant's unit test passes without it, and fails with it."""
+    def passes(mutant: str) -> bool:
+        return subprocess.run([f"{build}/bin/mutants/unit-mutants", f"--gtest_filter={CAUGHT_BY_TESTS[name]}"],
+                              env={**os.environ, "RINGLEADER_MUTANT": mutant}, capture_output=True).returncode == 0
+
+    if not passes(""):
+        return [f"{CAUGHT_BY_TESTS[name]} fails without a mutant"]
+    return [f"{name}: not caught by {CAUGHT_BY_TESTS[name]}"] if passes(name) else []
+
+
 def suite(build):
     binary = f"{build}/bin/mutants/ring-sim-mutants"
     passed = failed = 0
-    for check in (check_table(binary), check_products(build), check_traces(build)):
+    for check in (check_table(binary), check_products(build), check_traces(build),
+                  *(check_test(build, name) for name in CAUGHT_BY_TESTS)):
         failed += bool(check)
         passed += not check
         for line in check:
@@ -400,7 +424,7 @@ def row(mutant, tries):
 
 def measure(build, arguments):
     binary = f"{build}/bin/mutants/ring-sim-mutants"
-    wanted = [m for m in MUTANTS if not arguments.names or m.name in arguments.names]
+    wanted = [m for m in MUTANTS if (m.name in arguments.names if arguments.names else m.name not in CAUGHT_BY_TESTS)]
     print("| mutant | rule broken | world | found | median seeds | most | by |\n|" + " --- |" * 7, flush=True)
     with ThreadPoolExecutor(arguments.jobs) as pool:
         waiting = [(mutant, [pool.submit(look_for, binary, mutant, (number + 1) * SEEDS_OF_A_TRY + arguments.offset, arguments.seeds_max)

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <optional>
+#include <vector>
 
 #include "tests/unit/node/partition_world.h"
 
@@ -32,8 +33,8 @@ class LostTermsTest : public ::testing::Test {
   }
 
   void Write() {
-    ++sent_;
-    world_.Send(node_, Increment("a"), [this](const Response&) { ++answered_; });
+    world_.Send(node_, Increment("a"),
+                [this](const Response& response) { errors_.push_back(response.error()); });
     world_.RunFor(std::chrono::milliseconds(20));
   }
 
@@ -67,7 +68,7 @@ class LostTermsTest : public ::testing::Test {
 
   PartitionWorld world_{18, 3};
   uint64_t node_ = 0;
-  int sent_ = 0, answered_ = 0;
+  std::vector<data::v1::Error> errors_;  // of the answered writes
 };
 
 // Protects callers of the first term: their batch is answered though another has its index.
@@ -75,11 +76,14 @@ TEST_F(LostTermsTest, BatchesOfTwoTermsAtOneIndexAreBothAnswered) {
   Isolate();
   for (int i = 0; i < 3; ++i) Write();
   LoseTermAndLeadAgain();
-  EXPECT_EQ(answered_, 2);
+  // Other entries have taken the places of two. The later ones may still commit.
+  std::vector expected(2, data::v1::ERROR_UNAVAILABLE);
+  EXPECT_EQ(errors_, expected);
   Write();
   world_.RunFor(std::chrono::seconds(5));
   Maintain();
-  EXPECT_EQ(answered_, sent_);
+  expected.resize(4, data::v1::ERROR_UNKNOWN_OUTCOME);
+  EXPECT_EQ(errors_, expected);
   EXPECT_EQ(world_.PartitionOf(node_)->waiting_requests(), 0u);
 }
 

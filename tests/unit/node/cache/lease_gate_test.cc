@@ -308,6 +308,7 @@ TEST_F(LeaseGateTest, OneRevocationEndsAllGrantsOfASession) {
   EXPECT_EQ(Grant(2, "c", 2).refusal, Refusal::kNone);
   EXPECT_EQ(Grant(3, "c", 2).refusal, Refusal::kRevoking);
   EXPECT_EQ(gate_.Renew(3, At(2), At(2)).refusal, Refusal::kRevoking);
+  gate_.Maintain(At(3));
   EXPECT_FALSE(Enter("a", 3)) << "the silent session still holds it";
   gate_.Maintain(At(100));
   EXPECT_THAT(gate_.HoldersOf("b"), IsEmpty());
