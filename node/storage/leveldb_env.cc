@@ -26,6 +26,7 @@ namespace {
 constexpr size_t kWriteBufferBytes = 64 << 10;
 // A large table is synced in pieces, because a sync of the log may have to wait for one of them.
 constexpr size_t kUnsyncedBytesMax = 2 << 20;
+constexpr uint64_t kOwnDescriptorsMax = 500;
 // LevelDB's status has no code for a full disk; the text carries it through.
 constexpr absl::string_view kNoSpace = "resource exhausted: ";
 
@@ -42,17 +43,16 @@ bool LogNumber(absl::string_view path, uint64_t* number) {
 
 class ErrorLogger : public leveldb::Logger {
  public:
-  ErrorLogger(const std::string& name, StorageMetrics* metrics, std::atomic<bool>* met_damage)
-      : name_(name), metrics_(metrics), met_damage_(met_damage) {}
+  ErrorLogger(const std::string& name, std::atomic<bool>* has_compaction_failed)
+      : name_(name), has_compaction_failed_(has_compaction_failed) {}
 
   void Logv(const char* format, std::va_list arguments) override
       __attribute__((format(printf, 2, 0))) {
     char line[512];
     if (std::vsnprintf(line, sizeof(line), format, arguments) < 0) return;
     const absl::string_view text(line);
-    if (metrics_ != nullptr && absl::StrContains(text, "; waiting")) metrics_->write_stalls.Add();
-    if (met_damage_ != nullptr && absl::StartsWith(text, "Compaction error: Corruption"))
-      *met_damage_ = true;
+    if (has_compaction_failed_ != nullptr && absl::StartsWith(text, "Compaction error: "))
+      *has_compaction_failed_ = true;
     if (absl::StrContains(text, "rror") || absl::StrContains(text, "orrupt")) {
       LogWarning("leveldb ", name_, ": ", text);
     }
@@ -60,8 +60,7 @@ class ErrorLogger : public leveldb::Logger {
 
  private:
   const std::string name_;
-  StorageMetrics* const metrics_;
-  std::atomic<bool>* const met_damage_;
+  std::atomic<bool>* const has_compaction_failed_;
 };
 
 }  // namespace
@@ -189,10 +188,12 @@ struct LevelDbEnv::Background {
   Mutex mutex;
   Condition changed;
   int works ABSL_GUARDED_BY(mutex) = 0;  // scheduled, and not over
+  uint64_t changes ABSL_GUARDED_BY(mutex) = 0;
 
   void Add(int change) {
     MutexLock lock(mutex);
     works += change;
+    ++changes;
     changed.NotifyAll();
   }
 };
@@ -201,23 +202,22 @@ struct LevelDbEnv::Background {
 // to it when database and Env are gone, and its own end may too.
 class LevelDbEnv::Work {
  public:
-  Work(std::shared_ptr<Background> background, void (*function)(void*), void* argument)
-      : background_(std::move(background)), function_(function), argument_(argument) {
+  Work(std::shared_ptr<Background> background, Task task)
+      : background_(std::move(background)), task_(std::move(task)) {
     background_->Add(1);
   }
 
   static Task TaskOf(const std::shared_ptr<Work>& work) {
     return [work] {
       if (work->begun_.exchange(true)) return;
-      work->function_(work->argument_);
+      work->task_();
       work->background_->Add(-1);
     };
   }
 
  private:
   const std::shared_ptr<Background> background_;
-  void (*const function_)(void*);
-  void* const argument_;
+  Task task_;
   std::atomic<bool> begun_{false};
 };
 
@@ -229,56 +229,23 @@ LevelDbEnv::LevelDbEnv(FileSystem& file_system, Clock& clock, Executor& compacti
       flushes_(flushes),
       metrics_(metrics),
       budgets_(budgets),
-      background_(std::make_shared<Background>()) {
-  if (budgets != nullptr) memtables_.emplace(budgets->memtables);
+      own_tables_(budgets == nullptr ? std::make_unique<OpenTables>(0, kOwnDescriptorsMax)
+                                     : nullptr),
+      background_(std::make_shared<Background>()) {}
+
+void LevelDbEnv::PostFlush(Task task) {
+  flushes_.Post(Work::TaskOf(std::make_shared<Work>(background_, std::move(task))));
 }
 
-bool LevelDbEnv::has_frozen_memtable() const {
-  MutexLock lock(mutex_);
-  return logs_.size() > 1;
-}
-
-uint64_t LevelDbEnv::memtable_number() const {
-  MutexLock lock(mutex_);
-  return logs_.empty() ? 0 : logs_.rbegin()->first;
-}
-
-// Opening a table reads its index and its filter. The index is compressed to about half.
-std::unique_ptr<leveldb::Cache> LevelDbEnv::NewTableCache() {
-  if (budgets_ == nullptr) return nullptr;
-  return budgets_->tables.NewView([this](uint64_t number) -> uint64_t {
-    MutexLock lock(mutex_);
-    const auto opened = opening_.extract(number);
-    return opened.empty() ? 0 : 2 * *opened.mapped();
-  });
-}
-
-void LevelDbEnv::SetApplied(uint64_t index) {
-  MutexLock lock(mutex_);
-  CHECK_GE(index, applied_);
-  applied_ = index;
-}
-
-uint64_t LevelDbEnv::durable() const {
-  MutexLock lock(mutex_);
-  return durable_;
-}
-
-void LevelDbEnv::AwaitDurable(uint64_t index) const {
-  MutexLock lock(background_->mutex);
-  while (durable() < index && background_->works > 0 && write_failure().ok()) {
-    background_->changed.Wait(lock);
+void LevelDbEnv::AwaitWork(absl::FunctionRef<bool()> is_done) const {
+  while (true) {
+    MutexLock lock(background_->mutex);
+    const uint64_t seen = background_->changes;
+    lock.Unlock();
+    if (is_done()) return;
+    lock.Lock();
+    while (background_->changes == seen) background_->changed.Wait(lock);
   }
-}
-
-void LevelDbEnv::AddReplayBytes(uint64_t bytes) {
-  MutexLock lock(mutex_);
-  replay_bytes_ += bytes;
-}
-
-uint64_t LevelDbEnv::replay_bytes() const {
-  MutexLock lock(mutex_);
-  return replay_bytes_;
 }
 
 bool LevelDbEnv::IsIdle() const {
@@ -305,25 +272,29 @@ leveldb::Status LevelDbEnv::Written(const absl::Status& status) {
 
 bool LevelDbEnv::IsShielded() const {
   MutexLock lock(mutex_);
-  return logs_.size() > 1 && shield_.is_raised();
+  return frozen_log_ != 0 && shield_.is_raised();
+}
+
+void LevelDbEnv::SetCompactsManually(bool compacts) {
+  MutexLock lock(mutex_);
+  shield_.SetRaised(compacts);
+  ResumeDeferred();
 }
 
 void LevelDbEnv::LogCreated(uint64_t number) {
   MutexLock lock(mutex_);
-  logs_[number] = applied_;
-  replay_bytes_ = 0;
-  if (memtables_.has_value()) memtables_->Frozen();
-  if (logs_.size() > 1 && work_ != nullptr) flushes_.Post(Work::TaskOf(work_));
+  frozen_log_ = std::exchange(filling_log_, number);
+  if (frozen_log_ != 0 && work_ != nullptr) flushes_.Post(Work::TaskOf(work_));
+  ResumeDeferred();
 }
 
 void LevelDbEnv::LogRemoved(uint64_t number) {
   {
     MutexLock lock(mutex_);
-    logs_.erase(logs_.begin(), logs_.upper_bound(number));
-    if (memtables_.has_value() && logs_.size() <= 1) memtables_->Flushed();
-    if (!logs_.empty() && !shield_.has_concealed())
-      durable_ = std::max(durable_, logs_.begin()->second);
+    if (frozen_log_ == 0 || number != frozen_log_) return;
+    frozen_log_ = 0;
   }
+  if (on_flushed_ && !shield_.has_concealed()) on_flushed_();
   background_->Add(0);
 }
 
@@ -371,7 +342,10 @@ leveldb::Status LevelDbEnv::NewRandomAccessFile(const std::string& path,
                                                 leveldb::RandomAccessFile** result) {
   // If the read of its filter failed, the table would stay open without one.
   if (!DiskReads::MayWait()) return leveldb::Status::IOError("the table is not open");
-  auto file = file_system_.OpenForRead(path);
+  DiskReads* const disk =
+      budgets_ == nullptr || budgets_->reads == nullptr ? nullptr : &budgets_->reads->disk();
+  auto file =
+      (budgets_ != nullptr ? budgets_->tables : *own_tables_).Open(file_system_, path, disk);
   if (std::unique_ptr<leveldb::RandomAccessFile> copy = shield_.OpenCopy(path)) {
     if (!Written(file.status()).ok() || !write_failure().ok()) {
       *result = copy.release();
@@ -379,21 +353,18 @@ leveldb::Status LevelDbEnv::NewRandomAccessFile(const std::string& path,
     }
     shield_.DropCopy(path);
   }
-  const auto bytes_read = std::make_shared<std::atomic<uint64_t>>(0);
-  if (uint64_t number = 0; budgets_ != nullptr && file.ok() &&
-                           absl::SimpleAtoi(absl::StripSuffix(NameOf(path), ".ldb"), &number)) {
-    MutexLock lock(mutex_);
-    opening_[number] = bytes_read;
-  }
-  DiskReads* const disk =
-      budgets_ == nullptr || budgets_->reads == nullptr ? nullptr : &budgets_->reads->disk();
-  *result = file.ok() ? new EnvRandomAccessFile(*std::move(file), bytes_read, disk) : nullptr;
+  *result = file.ok() ? file->release() : nullptr;
   return ToLevelDb(file.status());
 }
 
 leveldb::Status LevelDbEnv::NewWritableFile(const std::string& path,
                                             leveldb::WritableFile** result) {
   *result = nullptr;
+  uint64_t log_number = 0;
+  const bool is_log = LogNumber(path, &log_number);
+  // CompactRange ignores this error, and goes on without a flush.
+  if (is_log && shield_.is_raised() && !flushes_.IsCurrent())
+    return leveldb::Status::NotSupported("only the flush executor may freeze the memtable");
   const bool is_table = absl::EndsWith(path, ".ldb");
   const bool is_shielded = is_table && IsShielded();
   const absl::Status failure = write_failure();
@@ -404,9 +375,8 @@ leveldb::Status LevelDbEnv::NewWritableFile(const std::string& path,
     if (leveldb::Status failed = Written(file.status()); !is_shielded) return failed;
     file = nullptr;
   }
-  if (uint64_t number = 0; LogNumber(path, &number)) {
-    LogCreated(number);
-    ResumeDeferred();
+  if (is_log) {
+    LogCreated(log_number);
     *result = new DiscardingFile();
   } else {
     StripedCounter* const written =
@@ -517,18 +487,23 @@ leveldb::Status LevelDbEnv::UnlockFile(leveldb::FileLock* lock) {
 }
 
 void LevelDbEnv::Schedule(void (*function)(void*), void* argument) {
-  {
-    MutexLock lock(mutex_);
-    if (is_paused_ && !closing_ && logs_.size() <= 1 && !shield_.is_raised()) {
-      deferred_ = {function, argument};
-      return;
-    }
-  }
-  if (metrics_ != nullptr) metrics_->compactions_scheduled.Add();
-  auto work = std::make_shared<Work>(background_, function, argument);
   MutexLock lock(mutex_);
-  work_ = std::move(work);
-  if (closing_ || logs_.size() > 1) {
+  deferred_ = [function, argument] { function(argument); };
+  ResumeDeferred();
+}
+
+void LevelDbEnv::PauseCompactions(bool is_paused) {
+  MutexLock lock(mutex_);
+  is_paused_ = is_paused;
+  ResumeDeferred();
+}
+
+void LevelDbEnv::ResumeDeferred() {
+  const bool is_urgent = closing_ || frozen_log_ != 0;
+  if (deferred_ == nullptr || (is_paused_ && !is_urgent && !shield_.is_raised())) return;
+  if (metrics_ != nullptr) metrics_->compactions_scheduled.Add();
+  work_ = std::make_shared<Work>(background_, std::exchange(deferred_, nullptr));
+  if (is_urgent) {
     flushes_.Post(Work::TaskOf(work_));
   } else if (budgets_ != nullptr) {
     budgets_->compactions.Post(urgency_, Work::TaskOf(work_));
@@ -537,27 +512,11 @@ void LevelDbEnv::Schedule(void (*function)(void*), void* argument) {
   }
 }
 
-void LevelDbEnv::PauseCompactions(bool is_paused) {
-  {
-    MutexLock lock(mutex_);
-    is_paused_ = is_paused;
-  }
-  ResumeDeferred();
-}
-
-// Schedule defers the work again if the pause still applies.
-void LevelDbEnv::ResumeDeferred() {
-  MutexLock lock(mutex_);
-  const auto [function, argument] = std::exchange(deferred_, {});
-  lock.Unlock();
-  if (function != nullptr) Schedule(function, argument);
-}
-
 void LevelDbEnv::BeginClosing() {
-  PauseCompactions(false);
   MutexLock lock(mutex_);
   closing_ = true;
   if (work_ != nullptr) flushes_.Post(Work::TaskOf(work_));
+  ResumeDeferred();
 }
 
 // LevelDB's own code never asks for a thread.
@@ -577,14 +536,14 @@ uint64_t LevelDbEnv::NowMicros() {
 }
 
 // LevelDB asks writers to wait a millisecond while level 0 is long. Admission slows them down
-// before the log instead: an applier that sleeps would hold up every partition it carries.
+// before the log instead: a sleep would hold up the flushes of every database.
 void LevelDbEnv::SleepForMicroseconds(int) {
   if (metrics_ != nullptr) metrics_->write_delays.Add();
 }
 
-leveldb::Logger* NewLevelDbLogger(const std::string& name, StorageMetrics* metrics,
-                                  std::atomic<bool>* met_damage) {
-  return new ErrorLogger(name, metrics, met_damage);
+leveldb::Logger* NewLevelDbLogger(const std::string& name,
+                                  std::atomic<bool>* has_compaction_failed) {
+  return new ErrorLogger(name, has_compaction_failed);
 }
 
 }  // namespace ringleader

@@ -7,20 +7,15 @@
 // files are created, stay empty, and are removed: after a crash the database is what its newest
 // synced MANIFEST says, a prefix of the applied entries.
 //
-// How far that prefix reaches is seen here (DESIGN section 7). LevelDB switches to a new log file
-// when it freezes a memtable, inside a write, and removes a log file only after the MANIFEST that
-// no longer needs it was synced. So: when log file n is created, note the applied index (`applied`,
-// set by the store before each write); when an older log file is removed, everything up to the
-// index noted for the file after it is durable.
+// LevelDB switches to a new log file when it freezes its memtable, and removes the old one only
+// after the MANIFEST that no longer needs it was synced. That removal therefore ends a flush.
 //
 // Schedule only posts, as LevelDB calls it under its mutex. Destroying a database waits for the
 // compaction under way, so the executors run until the last database is gone.
 //
-// LevelDB has one piece of background work under way at most, and does not say what it will be. A
-// frozen memtable comes first, and its database's next write but one waits for it, and with it the
-// applier that carries a node's other partitions. So as long as one is frozen (an older log file is
-// still there) the work goes to `flushes`, also when it waits among `compactions` already: there it
-// may stand behind those of other databases, which take seconds.
+// LevelDB has at most one piece of background work under way, and does not say what it will be. A
+// frozen memtable comes first. While there is one, the work therefore goes to `flushes`, even if it
+// already waits among `compactions`, where it may stand behind other databases' for seconds.
 //
 // Threads: as leveldb::Env, all methods from any thread.
 #ifndef RINGLEADER_NODE_STORAGE_LEVELDB_ENV_H_
@@ -28,13 +23,13 @@
 
 #include <atomic>
 #include <cstdint>
-#include <map>
+#include <functional>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "common/base/mutex.h"
@@ -69,26 +64,15 @@ class LevelDbEnv : public leveldb::Env {
   LevelDbEnv(FileSystem& file_system, Clock& clock, Executor& compactions, Executor& flushes,
              StorageMetrics* metrics = nullptr, StorageBudgets* budgets = nullptr);
 
-  // Before a write: the index that the database holds so far.
-  void SetApplied(uint64_t index);
-  // Everything up to here is in synced tables of a synced MANIFEST. 0: nothing is known.
-  uint64_t durable() const;
-  // After a memtable was frozen: until everything up to `index` is durable, LevelDB has given up,
-  // or a write has failed.
-  void AwaitDurable(uint64_t index) const;
-  // Counts towards the memtable that is being filled; the next one begins at 0.
-  void AddReplayBytes(uint64_t bytes);
-  uint64_t replay_bytes() const;
+  // Sets the function that is called, without a lock, when LevelDB's frozen memtable is durable.
+  void set_on_flushed(std::function<void()> on_flushed) { on_flushed_ = std::move(on_flushed); }
+  // Runs `task` on `flushes`, as a piece of the database's background work.
+  void PostFlush(Task task);
+  // Waits until `is_done`, which it calls again whenever a piece of work ends or a write fails.
+  void AwaitWork(absl::FunctionRef<bool()> is_done) const;
   // No flush or compaction is due or under way.
   bool IsIdle() const;
-  bool has_frozen_memtable() const;
-  // Returns a number that rises whenever a memtable is frozen.
-  uint64_t memtable_number() const;
-  // Is empty without budgets.
-  std::optional<MemtableBudget::Account>& memtables() { return memtables_; }
   void set_urgency(int level_zero_files) { *urgency_ = level_zero_files; }
-  // Returns the database's part of the shared table cache, or null without budgets.
-  std::unique_ptr<leveldb::Cache> NewTableCache();
 
   // The first write to a file that failed; OK: none did. Every later one fails with it: LevelDB
   // itself tells of what failed in the background with its next write only, and until then may go
@@ -112,8 +96,9 @@ class LevelDbEnv : public leveldb::Env {
   // A table that is being written, or whose writing failed: no MANIFEST names it.
   bool IsUnfinished(const std::string& path) const;
 
-  // Raise it around every call of CompactRange.
-  FlushShield& shield() { return shield_; }
+  // Must be set around every call of CompactRange. It raises the shield, and keeps that call from
+  // flushing LevelDB's memtable, which may hold only a part of a write buffer.
+  void SetCompactsManually(bool compacts);
 
   // While held, files that LevelDB removes stay. Nests; the last release removes them.
   void HoldRemovals();
@@ -155,7 +140,7 @@ class LevelDbEnv : public leveldb::Env {
   bool IsCurrentManifest(const std::string& path) const;
   void TableBegun(const std::string& path);
   void TableFinished(const std::string& path);
-  void ResumeDeferred();
+  void ResumeDeferred() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void LogCreated(uint64_t number);
   void LogRemoved(uint64_t number);
 
@@ -165,9 +150,10 @@ class LevelDbEnv : public leveldb::Env {
   Executor& flushes_;
   StorageMetrics* const metrics_;
   StorageBudgets* const budgets_;
-  std::optional<MemtableBudget::Account> memtables_;
+  const std::unique_ptr<OpenTables> own_tables_;  // null with budgets
+  std::function<void()> on_flushed_;
   const std::shared_ptr<std::atomic<int>> urgency_ = std::make_shared<std::atomic<int>>(0);
-  // Of the work that is scheduled or runs. Its mutex is taken before mutex_, never under it.
+  // Of the work that is scheduled or runs. No other mutex is taken under its own.
   const std::shared_ptr<Background> background_;
   FlushShield shield_;
   std::atomic<uint64_t> manifest_bytes_ = 0;
@@ -175,27 +161,23 @@ class LevelDbEnv : public leveldb::Env {
   std::atomic<Duration::rep> disk_wait_ = 0;
 
   mutable Mutex mutex_;
-  uint64_t applied_ ABSL_GUARDED_BY(mutex_) = 0;
-  uint64_t durable_ ABSL_GUARDED_BY(mutex_) = 0;
-  uint64_t replay_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Status write_failure_ ABSL_GUARDED_BY(mutex_);
-  std::map<uint64_t, uint64_t> logs_ ABSL_GUARDED_BY(mutex_);  // number: applied when it began
+  // The numbers of the log files of LevelDB's two memtables, or 0.
+  uint64_t filling_log_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t frozen_log_ ABSL_GUARDED_BY(mutex_) = 0;
   bool closing_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_paused_ ABSL_GUARDED_BY(mutex_) = false;
-  std::pair<void (*)(void*), void*> deferred_ ABSL_GUARDED_BY(mutex_) = {};
+  Task deferred_ ABSL_GUARDED_BY(mutex_);  // the work that LevelDB asked for, until it is posted
   int holds_ ABSL_GUARDED_BY(mutex_) = 0;
   std::vector<std::string> held_ ABSL_GUARDED_BY(mutex_);
   std::set<std::string> unfinished_ ABSL_GUARDED_BY(mutex_);
-  // The bytes that were read of each table which is being opened, by its number.
-  std::map<uint64_t, std::shared_ptr<std::atomic<uint64_t>>> opening_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<Work> work_ ABSL_GUARDED_BY(mutex_);  // what was scheduled last
 };
 
-// Passes on LevelDB's lines that report errors, and counts those that report waiting writers (if
-// `metrics` is not null); for Options::info_log. The caller owns it. It sets `met_damage`, if that
-// is not null, when a compaction meets a bad block.
-leveldb::Logger* NewLevelDbLogger(const std::string& name, StorageMetrics* metrics = nullptr,
-                                  std::atomic<bool>* met_damage = nullptr);
+// Returns a logger for Options::info_log, which the caller owns. It passes on the lines that report
+// errors, and sets `has_compaction_failed`, unless that is null.
+leveldb::Logger* NewLevelDbLogger(const std::string& name,
+                                  std::atomic<bool>* has_compaction_failed = nullptr);
 
 }  // namespace ringleader
 

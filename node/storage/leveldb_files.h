@@ -5,13 +5,11 @@
 #include <leveldb/env.h>
 
 #include <algorithm>
-#include <atomic>
 #include <memory>
 #include <utility>
 
 #include "common/env/file_system.h"
 #include "node/storage/leveldb_env.h"
-#include "node/storage/reads/disk_reads.h"
 
 namespace ringleader {
 
@@ -38,29 +36,6 @@ class EnvSequentialFile : public leveldb::SequentialFile {
   const std::unique_ptr<ringleader::RandomAccessFile> file_;
   const uint64_t bytes_max_;
   uint64_t offset_ = 0;
-};
-
-class EnvRandomAccessFile : public leveldb::RandomAccessFile {
- public:
-  EnvRandomAccessFile(std::unique_ptr<ringleader::RandomAccessFile> file,
-                      std::shared_ptr<std::atomic<uint64_t>> bytes_read, DiskReads* disk)
-      : file_(std::move(file)), bytes_read_(std::move(bytes_read)), disk_(disk) {}
-
-  leveldb::Status Read(uint64_t offset, size_t size, leveldb::Slice* result,
-                       char* scratch) const override {
-    bytes_read_->fetch_add(size, std::memory_order_relaxed);
-    const absl::Span<char> out(scratch, size);
-    const auto read =
-        disk_ == nullptr ? file_->Read(offset, out) : disk_->Read(*file_, offset, out);
-    if (!read.ok()) return ToLevelDb(read.status());
-    *result = leveldb::Slice(scratch, *read);
-    return leveldb::Status::OK();
-  }
-
- private:
-  const std::unique_ptr<ringleader::RandomAccessFile> file_;
-  const std::shared_ptr<std::atomic<uint64_t>> bytes_read_;
-  DiskReads* const disk_;  // may be null
 };
 
 class DiscardingFile : public leveldb::WritableFile {

@@ -1,86 +1,81 @@
 #include "node/storage/open_tables.h"
 
 #include <algorithm>
-#include <array>
-#include <set>
 #include <utility>
 
-#include "common/base/check.h"
-#include "common/base/coding.h"
-#include "common/base/mutex.h"
+#include "common/base/status.h"
+#include "node/storage/leveldb_env.h"
+#include "node/storage/reads/disk_reads.h"
 
 namespace ringleader {
 namespace {
 
-// LevelDB's keys are file numbers. The shared cache has the view's id before each.
-class OpenTablesView : public leveldb::Cache {
+// An index and a filter take about a hundredth of their table.
+constexpr uint64_t kTableBytesPerMemoryByte = 100;
+constexpr uint64_t kTablesOfDatabaseMax = 50'000;
+// The cache rounds the capacity of each of its 16 shards up. A finer unit keeps the total exact.
+constexpr size_t kDescriptorCharge = 16;
+
+class TableFile : public leveldb::RandomAccessFile {
  public:
-  OpenTablesView(leveldb::Cache& shared, uint64_t charge_min, OpenTables::BytesOfTable bytes_of)
-      : shared_(shared),
-        id_(shared.NewId()),
-        charge_min_(charge_min),
-        bytes_of_(std::move(bytes_of)) {}
+  TableFile(leveldb::Cache& descriptors, FileSystem& files, std::string path, DiskReads* disk)
+      : descriptors_(descriptors), files_(files), path_(std::move(path)), disk_(disk) {}
+  ~TableFile() override { descriptors_.Erase(key()); }
 
-  ~OpenTablesView() override {
-    for (const uint64_t number : inserted_) shared_.Erase(Key{{id_, number}}.slice());
+  // Returns the descriptor's entry, which the caller must release.
+  absl::StatusOr<leveldb::Cache::Handle*> Acquire() const {
+    if (leveldb::Cache::Handle* const entry = descriptors_.Lookup(key())) return entry;
+    if (!DiskReads::MayWait()) return absl::UnavailableError("the table is not open");
+    ASSIGN_OR_RETURN(std::unique_ptr<Descriptor> file, files_.OpenForRead(path_));
+    return descriptors_.Insert(
+        key(), file.release(), kDescriptorCharge,
+        [](const leveldb::Slice&, void* evicted) { delete static_cast<Descriptor*>(evicted); });
   }
 
-  Handle* Insert(const leveldb::Slice& key, void* value, size_t /*charge*/,
-                 void (*deleter)(const leveldb::Slice&, void*)) override {
-    const uint64_t number = NumberOf(key);
-    {
-      MutexLock lock(mutex_);
-      inserted_.insert(number);
-    }
-    return shared_.Insert(Key{{id_, number}}.slice(), value,
-                          std::max(charge_min_, bytes_of_(number)), deleter);
+  leveldb::Status Read(uint64_t offset, size_t size, leveldb::Slice* result,
+                       char* scratch) const override {
+    const absl::StatusOr<leveldb::Cache::Handle*> entry = Acquire();
+    if (!entry.ok()) return ToLevelDb(entry.status());
+    const Descriptor& file = *static_cast<Descriptor*>(descriptors_.Value(*entry));
+    const absl::Span<char> out(scratch, size);
+    const auto read = disk_ == nullptr ? file.Read(offset, out) : disk_->Read(file, offset, out);
+    descriptors_.Release(*entry);
+    *result = leveldb::Slice(scratch, read.value_or(0));
+    return ToLevelDb(read.status());
   }
-
-  void Erase(const leveldb::Slice& key) override {
-    shared_.Erase(Key{{id_, NumberOf(key)}}.slice());
-    MutexLock lock(mutex_);
-    inserted_.erase(NumberOf(key));
-  }
-
-  Handle* Lookup(const leveldb::Slice& key) override {
-    return shared_.Lookup(Key{{id_, NumberOf(key)}}.slice());
-  }
-  void Release(Handle* handle) override { shared_.Release(handle); }
-  void* Value(Handle* handle) override { return shared_.Value(handle); }
-  uint64_t NewId() override { return shared_.NewId(); }
-  size_t TotalCharge() const override { return shared_.TotalCharge(); }
 
  private:
-  struct Key {
-    std::array<uint64_t, 2> words;
+  using Descriptor = ringleader::RandomAccessFile;
 
-    leveldb::Slice slice() const {
-      return {reinterpret_cast<const char*>(words.data()), sizeof(words)};
-    }
-  };
+  leveldb::Slice key() const { return {reinterpret_cast<const char*>(&id_), sizeof(id_)}; }
 
-  static uint64_t NumberOf(const leveldb::Slice& key) {
-    CHECK_EQ(key.size(), sizeof(uint64_t));
-    return LoadFixed64(key.data());
-  }
-
-  leveldb::Cache& shared_;
-  const uint64_t id_;
-  const uint64_t charge_min_;
-  const OpenTables::BytesOfTable bytes_of_;
-  Mutex mutex_;
-  std::set<uint64_t> inserted_ ABSL_GUARDED_BY(mutex_);  // some may have been evicted
+  leveldb::Cache& descriptors_;
+  const uint64_t id_ = descriptors_.NewId();
+  FileSystem& files_;
+  const std::string path_;
+  DiskReads* const disk_;
 };
 
 }  // namespace
 
-// Each table costs at least its descriptor's part of the capacity, so one bound enforces both.
-OpenTables::OpenTables(uint64_t bytes_max, uint64_t files_max)
-    : cache_(leveldb::NewLRUCache(bytes_max)),
-      charge_min_(std::max<uint64_t>(bytes_max / files_max, 1)) {}
+OpenTables::OpenTables(uint64_t bytes_max, uint64_t descriptors_max)
+    : bytes_max_(bytes_max),
+      descriptors_(leveldb::NewLRUCache(descriptors_max * kDescriptorCharge)) {}
 
-std::unique_ptr<leveldb::Cache> OpenTables::NewView(BytesOfTable bytes_of) {
-  return std::make_unique<OpenTablesView>(*cache_, charge_min_, std::move(bytes_of));
+int OpenTables::TablesMax(size_t databases, uint64_t table_bytes) const {
+  const uint64_t tables = bytes_max_ / databases * kTableBytesPerMemoryByte / table_bytes;
+  return static_cast<int>(std::min(tables, kTablesOfDatabaseMax));
 }
+
+absl::StatusOr<std::unique_ptr<leveldb::RandomAccessFile>> OpenTables::Open(FileSystem& files,
+                                                                            const std::string& path,
+                                                                            DiskReads* disk) {
+  auto file = std::make_unique<TableFile>(*descriptors_, files, path, disk);
+  ASSIGN_OR_RETURN(leveldb::Cache::Handle* const entry, file->Acquire());
+  descriptors_->Release(entry);
+  return file;
+}
+
+size_t OpenTables::descriptors() const { return descriptors_->TotalCharge() / kDescriptorCharge; }
 
 }  // namespace ringleader

@@ -1,30 +1,39 @@
-// OpenTables is one cache of open table files for all databases of a node. It bounds both their
-// file descriptors and the memory of their indexes and filters, which LevelDB keeps outside the
-// block cache. A table that was evicted is opened again by its next read. Thread-safe.
+// OpenTables bounds the descriptors and the memory of the open table files of a node's databases.
+//
+// It keeps the descriptors that were used last, and a read opens its file again if need be. LevelDB
+// keeps the index and the filter of an open table in memory. It limits only their number, which is
+// fixed when a database opens. Thread-safe.
 #ifndef RINGLEADER_NODE_STORAGE_OPEN_TABLES_H_
 #define RINGLEADER_NODE_STORAGE_OPEN_TABLES_H_
 
 #include <leveldb/cache.h>
+#include <leveldb/env.h>
 
 #include <cstdint>
-#include <functional>
 #include <memory>
+#include <string>
+
+#include "common/env/file_system.h"
 
 namespace ringleader {
 
+class DiskReads;
+
 class OpenTables {
  public:
-  // Returns the memory that the table with this file number has just taken by being opened.
-  using BytesOfTable = std::function<uint64_t(uint64_t number)>;
+  OpenTables(uint64_t bytes_max, uint64_t descriptors_max);
 
-  OpenTables(uint64_t bytes_max, uint64_t files_max);
-
-  // Returns one database's part, in place of LevelDB's own table cache. It must not outlive this.
-  std::unique_ptr<leveldb::Cache> NewView(BytesOfTable bytes_of);
+  // Returns how many tables of `table_bytes` fit into the memory of one of `databases`.
+  int TablesMax(size_t databases, uint64_t table_bytes) const;
+  // Returns a file that reads through `disk`, unless that is null. It must not outlive this.
+  absl::StatusOr<std::unique_ptr<leveldb::RandomAccessFile>> Open(FileSystem& files,
+                                                                  const std::string& path,
+                                                                  DiskReads* disk);
+  size_t descriptors() const;
 
  private:
-  const std::unique_ptr<leveldb::Cache> cache_;
-  const uint64_t charge_min_;
+  const uint64_t bytes_max_;
+  const std::unique_ptr<leveldb::Cache> descriptors_;
 };
 
 }  // namespace ringleader

@@ -15,22 +15,6 @@ constexpr size_t kRecentItemBytesMax = 4 << 10;
 
 }  // namespace
 
-class RecentItems::Updater : public leveldb::WriteBatch::Handler {
- public:
-  explicit Updater(RecentItems& items) : items_(items) {}
-
-  void Put(const leveldb::Slice& key, const leveldb::Slice& value) override {
-    if (items_.Find(ViewOf(key)).has_value()) items_.Add(ViewOf(key), ViewOf(value));
-  }
-  void Delete(const leveldb::Slice& key) override {
-    if (items_.Find(ViewOf(key)).has_value())
-      items_.Free(items_.slots_[items_.SlotOf(ViewOf(key))]);
-  }
-
- private:
-  RecentItems& items_;
-};
-
 // The hash is the same in every process, so that simulated runs repeat.
 size_t RecentItems::SlotOf(absl::string_view key) const {
   return crc32c::Value(key) % slots_.size();
@@ -73,8 +57,10 @@ void RecentItems::Free(Slot& slot) {
 }
 
 void RecentItems::Written(const leveldb::WriteBatch& batch) {
-  Updater updater(*this);
-  if (!slots_.empty() && !batch.Iterate(&updater).ok()) Clear();
+  if (slots_.empty()) return;
+  ForEachWrite(batch, [this](absl::string_view key, absl::string_view value, bool is_deletion) {
+    if (Find(key).has_value()) is_deletion ? Free(slots_[SlotOf(key)]) : Add(key, value);
+  });
 }
 
 void RecentItems::Clear() {

@@ -1,5 +1,5 @@
 // RecentItems is a hash table of the items that were recently read from one database. A hit costs
-// two or three cache misses, and a search of LevelDB's memtable and tables costs dozens.
+// two or three cache misses, and a search of the memtables and the tables costs dozens.
 //
 // Each key has one slot, so a new item replaces the one that is there. Only reads add items, and a
 // replica that serves none pays nothing.
@@ -45,7 +45,6 @@ class RecentItems {
     std::string bytes;  // the key and then the value; empty if the slot is free
     size_t key_bytes = 0;
   };
-  class Updater;
 
   size_t SlotOf(absl::string_view key) const;
   void Free(Slot& slot);

@@ -6,8 +6,8 @@
 
 #include "common/base/mutex.h"
 #include "common/probes/rare_branches.h"
+#include "node/storage/database/database.h"
 #include "node/storage/key_numbers.h"
-#include "node/storage/leveldb_slice.h"
 
 namespace ringleader {
 namespace {
@@ -43,25 +43,27 @@ std::string KeyAtPosition(char space, KeyPosition position) {
   return key;
 }
 
-// LevelDB never rewrites a file of the deepest level by itself, although it may hold both an item
-// and its deletion. A newer file that spans the range makes it do so. Its two keys cannot exist.
-void CompactFully(leveldb::DB& database, const model::KeyRange& range) {
-  const leveldb::Slice nothing;
-  database.CompactRange(&nothing, &nothing);  // flushes the memtable
-  const std::string first = range.start + '\0';
-  const std::string last = range.limit + '\0';
-  if (!database.Delete({}, first).ok() || !database.Delete({}, last).ok()) return;
-  const leveldb::Slice start = SliceOf(range.start);
-  const leveldb::Slice limit = SliceOf(last);
-  database.CompactRange(&start, &limit);
+// Makes a table file that spans two keys, which cannot exist.
+bool FlushMarks(Database& database, const std::string& first, const std::string& last) {
+  leveldb::WriteBatch marks;
+  marks.Delete(first);
+  marks.Delete(last);
+  return database.Write(marks).ok() && database.Flush().ok();
 }
 
-// Only level 0 has the first key, so CompactRange goes no deeper. Each other file of that level has
-// the store's state, which lies between the two keys. Neither can exist.
-void EmptyLevelZero(leveldb::DB& database) {
-  const leveldb::Slice first("\0", 1);
-  if (!database.Delete({}, first).ok() || !database.Delete({}, "\2").ok()) return;
-  database.CompactRange(&first, &first);
+// LevelDB never rewrites a file of the deepest level by itself, although it may hold deletions. A
+// newer file that spans the range makes it do so.
+void CompactFully(Database& database, const model::KeyRange& range) {
+  const std::string last = range.limit + '\0';
+  if (database.Flush().ok() && FlushMarks(database, range.start + '\0', last))
+    database.Compact(range.start, last);
+}
+
+// Only level 0 has the first key, so the compaction goes no deeper. Each other file of that level
+// has the store's state, which lies between the two keys.
+void EmptyLevelZero(Database& database) {
+  const std::string first(1, '\0');
+  if (FlushMarks(database, first, "\2")) database.Compact(first, first);
 }
 
 }  // namespace
@@ -81,10 +83,8 @@ struct Reclaimer::Running {
   }
 };
 
-Reclaimer::Reclaimer(leveldb::DB& database, FlushShield& shield, Executor& executor,
-                     const Clock& clock)
+Reclaimer::Reclaimer(Database& database, Executor& executor, const Clock& clock)
     : database_(database),
-      shield_(shield),
       executor_(executor),
       clock_(clock),
       running_(std::make_shared<Running>()) {}
@@ -105,13 +105,6 @@ bool Reclaimer::IsCompacting() const {
   return running_->phase == Running::Phase::kCompacting;
 }
 
-uint64_t Reclaimer::BytesOf(const model::KeyRange& range) const {
-  const leveldb::Range keys(SliceOf(range.start), SliceOf(range.limit));
-  uint64_t bytes = 0;
-  database_.GetApproximateSizes(&keys, 1, &bytes);
-  return bytes;
-}
-
 void Reclaimer::Deleting(absl::string_view key) {
   if (key.size() < model::kKeyPrefixBytes ||
       key.front() < static_cast<char>(model::KeySpace::kItem))
@@ -128,10 +121,7 @@ void Reclaimer::Deleting(absl::string_view key) {
       deleted.count < kLongRunDeletes ? kDeletesPerSample : kLongRunDeletesPerSample;
   if (deleted.count++ % period == 0) {
     std::string value;
-    leveldb::ReadOptions options;
-    options.verify_checksums = true;
-    options.fill_cache = false;
-    const bool exists = database_.Get(options, SliceOf(key), &value).ok();
+    const bool exists = database_.Get(key, &value, /*fill_cache=*/false).ok();
     deleted.sampled_bytes = exists ? value.size() : 0;
   }
   deleted.bytes += key.size() + deleted.sampled_bytes;
@@ -152,7 +142,7 @@ void Reclaimer::QueueWorthwhile(uint64_t free_bytes, bool is_disk_tight) {
     if (deleted.bytes < kDeletedBytesMin || WaiterElapsed(deleted.since, now) < kDeletesSettle)
       continue;
     deleted.since = now;
-    const uint64_t bytes = BytesOf(deleted.keys);
+    const uint64_t bytes = database_.TableBytes(deleted.keys.start, deleted.keys.limit);
     const bool goes_on = std::exchange(deleted.judged_count, deleted.count) != deleted.count;
     const bool may_wait = goes_on && !is_disk_tight && free_bytes > bytes + kPieceBytes;
     if (deleted.bytes * (may_wait ? kLiveBytesPerDeletedSoFar : kLiveBytesPerDeleted) < bytes)
@@ -169,7 +159,8 @@ model::KeyRange Reclaimer::TakePiece(uint64_t bytes_max) {
   const KeyPosition low = PositionOfKey(rest.start);
   KeyPosition high =
       rest.limit.front() == rest.start.front() ? PositionOfKey(rest.limit) : ~KeyPosition{0};
-  while (high > low && high - low > 1 && BytesOf(piece) > bytes_max) {
+  while (high > low && high - low > 1 &&
+         database_.TableBytes(piece.start, piece.limit) > bytes_max) {
     high = low + (high - low) / 2;
     piece.limit = KeyAtPosition(rest.start.front(), high);
   }
@@ -192,11 +183,9 @@ void Reclaimer::Advance(uint64_t free_bytes, bool is_disk_tight) {
     RARE_BRANCH("store: deleted keys are compacted");
     piece = TakePiece(std::min(kPieceBytes, free_bytes / 4));
   }
-  executor_.Post([running = running_, &database = database_, &shield = shield_, piece] {
+  executor_.Post([running = running_, &database = database_, piece] {
     if (!running->Change(Running::Phase::kPosted, Running::Phase::kCompacting)) return;
-    shield.SetRaised(true);
     piece.has_value() ? CompactFully(database, *piece) : EmptyLevelZero(database);
-    shield.SetRaised(false);
     running->Change(Running::Phase::kCompacting, Running::Phase::kIdle);
   });
 }

@@ -19,19 +19,19 @@
 #include "absl/strings/string_view.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
-#include "leveldb/db.h"
 #include "model/codec/key_codec.h"
-#include "node/storage/flush_shield.h"
 
 namespace ringleader {
+
+class Database;
 
 class Reclaimer {
  public:
   // A piece needs up to this much free space while it is compacted.
   static constexpr uint64_t kPieceBytes = 32 << 20;
 
-  // `database` and its `shield` must outlive the object.
-  Reclaimer(leveldb::DB& database, FlushShield& shield, Executor& executor, const Clock& clock);
+  // `database` must outlive the object.
+  Reclaimer(Database& database, Executor& executor, const Clock& clock);
   // Waits for the piece that is being compacted.
   ~Reclaimer();
   Reclaimer(const Reclaimer&) = delete;
@@ -66,12 +66,10 @@ class Reclaimer {
     uint64_t judged_count = 0;  // at that time
   };
 
-  uint64_t BytesOf(const model::KeyRange& range) const;
   void QueueWorthwhile(uint64_t free_bytes, bool is_disk_tight);
   model::KeyRange TakePiece(uint64_t bytes_max);
 
-  leveldb::DB& database_;
-  FlushShield& shield_;
+  Database& database_;
   Executor& executor_;
   const Clock& clock_;
   const std::shared_ptr<Running> running_;

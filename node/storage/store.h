@@ -2,7 +2,7 @@
 //
 // What is written, is written in one batch with the StoreState that it leads to (DESIGN section 11,
 // rule 8). After a crash the database is at some earlier StoreState, and the Raft log brings the
-// rest (leveldb_env.h). Traps of LevelDB 1.23 that this class is built around: no LevelDB snapshot
+// rest (database.h). Traps of LevelDB 1.23 that this class is built around: no LevelDB snapshot
 // is taken (compaction can resurrect deleted data under one), nothing is ever repaired, and a
 // failed write is final: every later call returns the same error, until the replica is opened
 // again. A store that found no space can still be read. A bad block fails only the reads that need
@@ -27,18 +27,16 @@
 #include "common/env/executor.h"
 #include "common/env/file_system.h"
 #include "leveldb/cache.h"
-#include "leveldb/db.h"
 #include "leveldb/write_batch.h"
 #include "node/damage/damage_record.h"
 #include "node/storage/compaction_pace.h"
-#include "node/storage/empty_ranges.h"
+#include "node/storage/database/database.h"
 #include "node/storage/leveldb_env.h"
 #include "node/storage/reads/footprint.h"
 #include "node/storage/recent_items.h"
 #include "node/storage/reclaimer.h"
 #include "node/storage/records.h"
 #include "node/storage/storage_metrics.h"
-#include "node/storage/versions/version_skipper.h"
 
 namespace ringleader {
 
@@ -51,12 +49,12 @@ struct StorePlace {
   Executor& compactions;
   Executor& flushes;  // of frozen memtables: none waits behind another database's compaction
   leveldb::Cache* block_cache = nullptr;  // null: a small one of its own
-  // LevelDB holds up to two memtables of this size.
+  // A store holds up to two memtables of this size.
   size_t write_buffer_bytes = 4 << 20;
   StorageMetrics* metrics = nullptr;  // null: nobody counts
   Executor* reclaims =
       nullptr;  // waits for the compactions of deleted ranges; null: there are none
-  // A forward step of an iterator that takes this long is remembered (empty_ranges.h).
+  // A step of an iterator that takes this long is remembered (merged_iterator.h).
   int64_t slow_step_us = 100;
   size_t recent_items_bytes = 0;  // of each database (recent_items.h); 0: none
   // If set, it replaces `compactions`, `write_buffer_bytes` and `recent_items_bytes`.
@@ -91,10 +89,9 @@ class Store {
   // us to the 5 us of a read that misses the cache and finds the block in the system's.
   absl::StatusOr<std::string> Get(absl::string_view key);
   // Checksums are verified. The caller checks its status() with CheckIterator when done.
-  std::unique_ptr<leveldb::Iterator> NewIterator(bool fill_cache);
-  // Returns an iterator that may end at the bounds of `keys`, and so pays for no deleted key beyond
-  // them. The caller must still check each key.
-  std::unique_ptr<leveldb::Iterator> NewIterator(bool fill_cache, const model::KeyRange& keys);
+  // Forward moves end at the limit of `keys`, and backward moves at their start.
+  std::unique_ptr<leveldb::Iterator> NewIterator(bool fill_cache,
+                                                 model::KeyRange keys = {"", kAfterAllKeys});
   absl::Status CheckIterator(const leveldb::Iterator& iterator);
 
   // Returns true while the node's reads wait for the disk. Only then are the next two of use.
@@ -108,11 +105,13 @@ class Store {
 
   // Returns the database for the reads of other threads, which must end before the store does.
   // Their owner reports damage with MarkDamaged.
-  leveldb::DB& database() { return *database_; }
+  Database& database() { return *database_; }
 
   // How much is in the table files, roughly.
-  uint64_t ApproximateBytes() const;
-  uint64_t ApproximateBytes(absl::string_view start, absl::string_view limit) const;
+  uint64_t ApproximateBytes(absl::string_view start = "",
+                            absl::string_view limit = kAfterAllKeys) const {
+    return database_->TableBytes(start, limit);
+  }
 
   // Returns null if the place has no executor for it.
   Reclaimer* reclaimer() const { return reclaimer_.get(); }
@@ -121,10 +120,10 @@ class Store {
   bool IsReclaiming() const { return reclaimer_ != nullptr && reclaimer_->IsCompacting(); }
   // For a store that will soon be closed: starts only the compactions that its flushes need.
   void StopCompacting();
-  int LevelZeroFiles() const;
+  int LevelZeroFiles() const { return database_->LevelZeroFiles(); }
 
   // What survives a crash of the machine.
-  replication::Index durable() const { return std::max(opened_at_, env_.durable()); }
+  replication::Index durable() const { return std::max(opened_at_, database_->flushed_index()); }
   // Makes durable() reach state().
   absl::Status Flush();
   // The same in the background, if it can; what goes wrong shows in failure().
@@ -135,19 +134,19 @@ class Store {
   // leader slows this node's writers, because the others' writes arrive at other nodes.
   void Maintain(bool leads);
   // Returns how far the flushes and compactions of a leader lag. Up to 0, they keep up.
-  double debt() { return env_.memtables().has_value() ? env_.memtables()->debt() : 0; }
+  double debt() { return database_->account().has_value() ? database_->account()->debt() : 0; }
   // Returns true if they lag for the disk's sake, so that more threads would not help.
   bool is_disk_bound() const { return pace_.is_disk_bound(); }
   // Returns true if further writes may block or exceed the budget (StateMachine::IsCongested).
   bool IsCongested();
-  // Not while a flush or compaction is due, as LevelDB might have the caller wait for that.
+  // Returns false while a flush or a compaction is due, because the disk is busy then.
   bool CanCheckpoint() {
     return replay_bytes() > 0 && env_.IsIdle() && failure().ok() && !damage_.is_damaged();
   }
   // The work that a crash would bring back, but for a flush under way: the bytes of the batches
   // applied since, and what was added for work that writes nothing.
-  uint64_t replay_bytes() const { return env_.replay_bytes(); }
-  void AddReplayBytes(uint64_t bytes) { env_.AddReplayBytes(bytes); }
+  uint64_t replay_bytes() const { return database_->replay_bytes(); }
+  void AddReplayBytes(uint64_t bytes) { database_->replay_bytes() += bytes; }
   // Puts a database that is exactly at state() into `directory`, which is empty; durable. Table
   // files are shared by links.
   absl::Status Capture(absl::string_view directory);
@@ -182,15 +181,11 @@ class Store {
       : place_(place),
         directory_(directory),
         env_(place.file_system, place.clock, place.compactions, place.flushes, place.metrics,
-             place.budgets),
-        empty_ranges_(place.clock, place.slow_step_us,
-                      std::bind_front(&Store::NoteSlowStep, this)) {}
+             place.budgets) {}
 
   const std::shared_ptr<SharedReader>& Loader();
   absl::Status OpenDatabase();
   absl::Status ReadState(const StoreState& initial);
-  absl::Status FreezeMemtable();
-  bool CanFreeze() const;
   void UpdatePause();
   void Pace(bool leads);
   absl::Status ReadResult(const leveldb::Status& status, absl::string_view doing);
@@ -198,7 +193,6 @@ class Store {
   std::string TablePath(uint64_t number) const;
   absl::Status Write(leveldb::WriteBatch& batch, absl::string_view doing);
   void NoteSlowStep(const model::KeyRange& range, int64_t cost_us);
-  void NoteWaste(const VersionSkipper::Waste& waste);
   void ForEachTable(
       absl::FunctionRef<void(size_t level, uint64_t number, uint64_t bytes)> visit) const;
   absl::Status CaptureTables(absl::string_view directory, bool syncs);
@@ -214,25 +208,17 @@ class Store {
   const StorePlace place_;
   const std::string directory_;
   DamageRecord damage_{place_.file_system, directory_};
-  std::atomic<bool> compaction_met_damage_ = false;
   LevelDbEnv env_;
-  std::unique_ptr<leveldb::Logger> logger_;
-  std::unique_ptr<leveldb::DB> database_;  // uses the two above
+  std::unique_ptr<Database> database_;
   std::unique_ptr<Reclaimer> reclaimer_;
   std::shared_ptr<SharedReader> loader_;  // null before its first use
   CompactionPace pace_;
   Instant paced_ = place_.clock.Now();
-  EmptyRanges empty_ranges_;
-  int64_t wasted_us_ = 0;  // by reads, since they last caused a compaction
   RecentItems recent_items_{place_.recent_items_bytes};
   StoreState state_;
-  // The state when this class last froze a memtable, and the number of the memtable that followed.
-  replication::AppliedState frozen_state_;
-  uint64_t frozen_before_ = 0;
+  // The first record of a new database is durable by the log's record of the replica's creation,
+  // although it is in no table yet.
   replication::Index opened_at_ = 0;
-  // Of a database that was made here: its first record is durable by the log's record of the
-  // replica's creation, and may be in no table yet, where a captured copy would look for it.
-  replication::Index created_at_ = 0;
   absl::Status failure_;
   bool compacts_ = place_.compacts;
 };

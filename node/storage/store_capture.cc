@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/status.h"
+#include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "node/storage/leveldb_manifest.h"
 #include "node/storage/store.h"
@@ -47,20 +48,22 @@ absl::Status Store::Capture(absl::string_view directory) {
   return CaptureTables(directory, /*syncs=*/true);
 }
 
-// The tables hold exactly frozen_state_ from the end of its flush until the next memtable is
-// frozen. The reclaimer may do that at any time, so the check is repeated after the copy.
+// The tables hold exactly the state of the last flush until the next one begins. The reclaimer may
+// begin one at any time, so the check is repeated after the copy.
 absl::StatusOr<replication::AppliedState> Store::TryCapture(absl::string_view directory,
                                                             replication::Index index_min) {
   const absl::Status not_yet = absl::AbortedError("the memtable is being flushed");
-  const bool is_flushed = !env_.has_frozen_memtable();
+  Database::Flushes flushes = database_->flushes();
   RETURN_IF_ERROR(failure());
-  if (!is_flushed) return not_yet;
-  if (frozen_before_ != env_.memtable_number() || frozen_state_.last.index < index_min) {
+  if (flushes.is_running()) return not_yet;
+  if (MUTANT("first-record-not-copied") && flushes.state.last.index < opened_at_)
+    flushes.state = state_.applied;
+  if (flushes.state.last.index < std::max(index_min, opened_at_)) {
     StartFlush();
     return not_yet;
   }
   RETURN_IF_ERROR(CaptureTables(directory, /*syncs=*/false));
-  if (frozen_before_ == env_.memtable_number()) return frozen_state_;
+  if (database_->flushes().begun == flushes.begun) return flushes.state;
   RETURN_IF_ERROR(RemoveRecursively(place_.file_system, directory));
   RETURN_IF_ERROR(place_.file_system.CreateDirectory(directory));
   return not_yet;

@@ -7,7 +7,6 @@
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
 #include "node/storage/index_records.h"
-#include "node/storage/leveldb_overrides.h"
 #include "node/storage/leveldb_slice.h"
 #include "node/storage/reads/shared_reader.h"
 #include "node/storage/stream_records.h"
@@ -168,12 +167,11 @@ Footprint FootprintOfChanges(const data::v1::ReadChanges& read, const PartitionS
   // Only the trim mark tells where the deleted records end.
   footprint = page_from(end - 1);
   footprint.read_more = [read, end, after = shard.after, page_from](SharedReader& reader) {
-    const auto search = [&](leveldb::DB& database) -> absl::Status {
+    const auto search = [&](Database& database) -> absl::Status {
       ASSIGN_OR_RETURN(const uint64_t mark, TrimMarkIn(reader.Get(TrimMarkKey(read.stream()))));
       uint64_t start = std::max(mark, after) + 1;
       if (read.start() == data::v1::ReadChanges::START_AT_TIME) {
-        ASSIGN_OR_RETURN(start,
-                         FindTime(read, start, end, OpenIterator(database, false).live.get()));
+        ASSIGN_OR_RETURN(start, FindTime(read, start, end, database.NewIterator(false).get()));
       }
       if (start < end) reader.LoadPage(page_from(start));
       return absl::OkStatus();

@@ -3,9 +3,7 @@
 #include <memory>
 
 #include "common/base/status.h"
-#include "node/storage/leveldb_env.h"
-#include "node/storage/leveldb_overrides.h"
-#include "node/storage/leveldb_slice.h"
+#include "node/storage/database/database.h"
 
 namespace ringleader {
 
@@ -15,9 +13,9 @@ void SharedReader::Close() {
   while (users_ > 0) idle_.Wait(lock);
 }
 
-absl::Status SharedReader::Use(absl::FunctionRef<absl::Status(leveldb::DB&)> read) {
+absl::Status SharedReader::Use(absl::FunctionRef<absl::Status(Database&)> read) {
   MutexLock lock(mutex_);
-  leveldb::DB* const database = database_;
+  Database* const database = database_;
   if (database == nullptr) return absl::CancelledError("the store is closed");
   ++users_;
   lock.Unlock();
@@ -29,45 +27,32 @@ absl::Status SharedReader::Use(absl::FunctionRef<absl::Status(leveldb::DB&)> rea
 
 absl::StatusOr<std::string> SharedReader::Get(absl::string_view key, bool fill_cache) {
   std::string value;
-  RETURN_IF_ERROR(Use([&](leveldb::DB& database) {
-    leveldb::ReadOptions options;
-    options.verify_checksums = true;
-    options.fill_cache = fill_cache;
-    return FromLevelDb(database.Get(options, SliceOf(key), &value), "reading");
+  RETURN_IF_ERROR(Use([&](Database& database) {
+    return FromLevelDb(database.Get(key, &value, fill_cache), "reading");
   }));
   return value;
 }
 
 absl::Status SharedReader::VisitSome(model::KeyRange& keys, size_t bytes_max, Visit visit) {
-  return Use([&](leveldb::DB& database) -> absl::Status {
-    leveldb::ReadOptions options;
-    options.verify_checksums = true;
-    options.fill_cache = false;
-    const std::unique_ptr<leveldb::Iterator> iterator(database.NewIterator(options));
-    const auto is_inside = [&] {
-      return iterator->Valid() && iterator->status().ok() && ViewOf(iterator->key()) < keys.limit;
-    };
+  return Use([&](Database& database) -> absl::Status {
+    const auto iterator = database.NewIterator(/*fill_cache=*/false, keys);
     size_t bytes = 0;
-    for (iterator->Seek(keys.start); is_inside() && bytes < bytes_max; iterator->Next()) {
+    for (iterator->SeekToFirst(); iterator->Valid() && bytes < bytes_max; iterator->Next()) {
       bytes += iterator->key().size() + iterator->value().size();
       RETURN_IF_ERROR(visit(ViewOf(iterator->key()), ViewOf(iterator->value())));
     }
-    keys.start = is_inside() ? iterator->key().ToString() : keys.limit;
+    keys.start = iterator->Valid() ? iterator->key().ToString() : keys.limit;
     return FromLevelDb(iterator->status(), "scanning");
   });
 }
 
 uint64_t SharedReader::LoadPage(const Footprint& footprint) {
-  const model::KeyRange& keys = footprint.page;
   uint64_t bytes = 0;
-  const auto load = [&](leveldb::DB& database) {
-    const DatabaseIterator opened = OpenIterator(database, footprint.fills_cache);
-    if (opened.versions != nullptr) opened.versions->Bound(keys.start, keys.limit, nullptr);
-    leveldb::Iterator& at = *opened.live;
-    at.Seek(footprint.backward ? keys.limit : keys.start);
-    if (footprint.backward) at.Valid() ? at.Prev() : at.SeekToLast();
-    for (uint32_t records = 1; at.Valid() && at.status().ok() && keys.Contains(ViewOf(at.key()));
-         ++records) {
+  const auto load = [&](Database& database) {
+    const auto iterator = database.NewIterator(footprint.fills_cache, footprint.page);
+    leveldb::Iterator& at = *iterator;
+    footprint.backward ? at.SeekToLast() : at.SeekToFirst();
+    for (uint32_t records = 1; at.Valid(); ++records) {
       bytes += at.value().size();
       if (footprint.referred_key)
         bytes += Get(footprint.referred_key(ViewOf(at.value()))).value_or("").size();

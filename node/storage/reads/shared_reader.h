@@ -8,18 +8,19 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "common/base/mutex.h"
-#include "leveldb/db.h"
 #include "model/codec/key_codec.h"
 #include "node/storage/reads/footprint.h"
 
 namespace ringleader {
+
+class Database;
 
 // Errors: CANCELLED, the store is closed. Any other except NOT_FOUND means damage.
 class SharedReader {
  public:
   using Visit = absl::FunctionRef<absl::Status(absl::string_view key, absl::string_view value)>;
 
-  explicit SharedReader(leveldb::DB& database) : database_(&database) {}
+  explicit SharedReader(Database& database) : database_(&database) {}
 
   // Waits for the reads under way, and makes all later ones fail.
   void Close();
@@ -31,12 +32,12 @@ class SharedReader {
   uint64_t LoadPage(const Footprint& footprint);
 
   // Keeps the database open while `read` runs.
-  absl::Status Use(absl::FunctionRef<absl::Status(leveldb::DB&)> read);
+  absl::Status Use(absl::FunctionRef<absl::Status(Database&)> read);
 
  private:
   Mutex mutex_;
   Condition idle_;
-  leveldb::DB* database_ ABSL_GUARDED_BY(mutex_);  // null: closed
+  Database* database_ ABSL_GUARDED_BY(mutex_);  // null: closed
   int users_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

@@ -17,14 +17,16 @@ namespace {
 class GroupSearcherTest : public StoreTest {
  protected:
   GroupSearcherTest() {
+    leveldb::WriteBatch batch;
     for (int number = 0; number < 2000; ++number) {
       model::Item item;
       item.Set("v", model::AttributeValue::Binary(model::PackFloats(
                         {static_cast<float>(number), static_cast<float>(number % 7)})));
       std::string value;
       AppendStoredItem(1, 0, model::EncodeItem(item), &value);
-      EXPECT_TRUE(store_->database().Put({}, Key(number), value).ok());
+      batch.Put(Key(number), value);
     }
+    EXPECT_TRUE(store_->WriteLocal(batch).ok());
   }
 
   // Returns how many searches scanned, of clients that search until the structure answers them.

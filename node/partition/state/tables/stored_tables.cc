@@ -8,24 +8,21 @@
 #include "common/base/status.h"
 #include "common/probes/rare_branches.h"
 #include "node/storage/key_numbers.h"
-#include "node/storage/leveldb_overrides.h"
 #include "node/storage/leveldb_slice.h"
 
 namespace ringleader {
 namespace {
 
-// Returns the ids that have keys, or nothing if the store cannot tell. Deleted keys count too, so
-// each id takes one seek.
+// Returns the ids that have keys, or nothing if the store cannot tell. Each id takes one seek.
 std::optional<std::set<uint64_t>> IdsWithKeys(Store& store) {
-  constexpr char kSpace = static_cast<char>(model::KeySpace::kItem);
-  const DatabaseIterator opened = OpenIterator(store.database(), /*fill_cache=*/false);
-  if (opened.versions == nullptr) return std::nullopt;
+  static constexpr char kSpace = static_cast<char>(model::KeySpace::kItem);
+  const auto iterator = store.NewIterator(false, model::PartitionKeyRange({&kSpace, 1}));
   std::set<uint64_t> ids;
   for (uint64_t id = 0;; ++id) {
-    opened.versions->SeekKey(NumberedKey(kSpace, id));
-    if (!opened.versions->status().ok()) return std::nullopt;
-    if (!opened.versions->Valid() || opened.versions->key()[0] != kSpace) return ids;
-    id = KeyNumberAt(ViewOf(opened.versions->key()), 1);
+    iterator->Seek(NumberedKey(kSpace, id));
+    if (!iterator->status().ok()) return std::nullopt;
+    if (!iterator->Valid()) return ids;
+    id = KeyNumberAt(ViewOf(iterator->key()), 1);
     if (!ids.insert(id).second) return std::nullopt;
   }
 }

@@ -6,7 +6,6 @@
 
 #include "common/env/random.h"
 #include "node/storage/key_numbers.h"
-#include "node/storage/leveldb_overrides.h"
 #include "node/storage/leveldb_slice.h"
 #include "node/storage/split_records.h"
 #include "tests/simulation/env/simulation.h"
@@ -15,16 +14,53 @@
 namespace ringleader {
 namespace {
 
+// Counts the blocks that reads enter, and caches none.
+class BlockCounter : public leveldb::Cache {
+ public:
+  Handle* Lookup(const leveldb::Slice&) override {
+    ++blocks;
+    return nullptr;
+  }
+  Handle* Insert(const leveldb::Slice& key, void* value, size_t charge,
+                 void (*deleter)(const leveldb::Slice&, void*)) override {
+    return none_->Insert(key, value, charge, deleter);
+  }
+  void Release(Handle* handle) override { none_->Release(handle); }
+  void* Value(Handle* handle) override { return none_->Value(handle); }
+  void Erase(const leveldb::Slice&) override {}
+  uint64_t NewId() override { return 0; }
+  size_t TotalCharge() const override { return 0; }
+
+  std::atomic<int64_t> blocks = 0;
+
+ private:
+  const std::unique_ptr<leveldb::Cache> none_{leveldb::NewLRUCache(0)};
+};
+
+// Makes each block take a millisecond, whatever the machine's speed.
+class BlockClock : public Clock {
+ public:
+  explicit BlockClock(const BlockCounter& counter) : counter_(counter) {}
+  Instant Now() const override { return SystemClock().Now(); }
+  int64_t WallMicros() const override { return 1000 * counter_.blocks; }
+
+ private:
+  const BlockCounter& counter_;
+};
+
 class DeletedKeysTest : public StoreTest {
  protected:
-  DeletedKeysTest() {
+  DeletedKeysTest() { Reopen(/*write_buffer_bytes=*/64 << 10, /*slow_step_us=*/0); }
+  void Reopen(size_t write_buffer_bytes, int64_t slow_step_us) {
+    store_ = nullptr;
     store_ = Store::Open({.file_system = disk_,
-                          .clock = SystemClock(),
+                          .clock = clock_,
                           .compactions = *compactions_,
                           .flushes = *flushes_,
-                          .write_buffer_bytes = 64 << 10,
+                          .block_cache = &counter_,
+                          .write_buffer_bytes = write_buffer_bytes,
                           .reclaims = reclaims_.get(),
-                          .slow_step_us = 0},
+                          .slow_step_us = slow_step_us},
                          "/store",
                          {.applied = {.last = {1, 1}}, .previous = 1, .range = model::TokenRange()})
                  .value();
@@ -54,7 +90,28 @@ class DeletedKeysTest : public StoreTest {
     }
   }
 
+  // Writes deletions that the reclaimer does not know of, as after a restart.
+  void DeleteUnseen(uint64_t table, uint64_t keys) {
+    leveldb::WriteBatch batch;
+    for (uint64_t i = 0; i < keys; ++i) batch.Delete(ItemKey(table, i * 0x9e3779b97f4a7c15));
+    ASSERT_TRUE(store_->WriteLocal(batch).ok());
+  }
+  // Reads a table as a query does, and returns the blocks that it has entered.
+  int64_t BlocksOfRead(uint64_t table, bool backward, int expected_items) {
+    const int64_t before = counter_.blocks;
+    const model::KeyRange keys = model::TableRange(table, {});
+    const auto iterator = store_->NewIterator(false, keys);
+    int items = 0;
+    for (backward ? iterator->SeekToLast() : iterator->Seek(keys.start); iterator->Valid();
+         backward ? iterator->Prev() : iterator->Next())
+      ++items;
+    EXPECT_EQ(items, expected_items);
+    return counter_.blocks - before;
+  }
+
   Random random_{5};
+  BlockCounter counter_;
+  BlockClock clock_{counter_};
   std::unique_ptr<Executor> reclaims_ = SystemThreads().Start("reclaim");
   std::unique_ptr<Store> store_;
 };
@@ -110,68 +167,79 @@ TEST_F(DeletedKeysTest, BoundedIteratorsSeeTheNewestVersionsInBothDirections) {
   }
 }
 
-#ifndef RINGLEADER_SHARED_LEVELDB
-uint64_t StepsWastedBackward(Store& store, const model::KeyRange& keys) {
-  uint64_t steps = 0;
-  DatabaseIterator opened = OpenIterator(store.database(), false);
-  opened.versions->Bound(keys.start, keys.limit, [&](const auto& waste) { steps = waste.steps; });
-  opened.live->SeekToLast();
-  opened.live = nullptr;
-  return steps;
+TEST_F(DeletedKeysTest, NoReadPaysForOverwrites) {
+  Reopen(/*write_buffer_bytes=*/16 << 20, /*slow_step_us=*/1'000'000);
+  for (int i = 0; i < 30'000; ++i) Put(ItemKey(2, 1), 10);
+  ASSERT_TRUE(store_->database().Flush().ok());
+  for (const bool backward : {false, true}) {
+    EXPECT_LE(BlocksOfRead(2, backward, 1), 3);
+    EXPECT_LE(BlocksOfRead(3, backward, 0), 3);
+  }
 }
 
-TEST_F(DeletedKeysTest, ABackwardReadPaysNeitherForOverwritesNorForItsNeighbours) {
-  for (int i = 0; i < 200; ++i) Put(ItemKey(2, 1), 1);
-  for (uint64_t i = 0; i < 200; ++i) Delete(ItemKey(3, i));
-  EXPECT_LT(StepsWastedBackward(*store_, model::TableRange(2, {})), 10U);
-  EXPECT_EQ(StepsWastedBackward(*store_, model::TableRange(4, {})), 0U);
-}
-
-TEST_F(DeletedKeysTest, BackwardReadsOfDeletedKeysCauseTheirCompaction) {
-  const model::KeyRange keys = model::TableRange(1, {});
-  for (uint64_t i = 0; i < 200; ++i) Put(ItemKey(1, i), 1);
-  for (uint64_t i = 0; i < 200; ++i) Delete(ItemKey(1, i));
-  EXPECT_GE(StepsWastedBackward(*store_, keys), 200U);
-  for (int i = 0; i < 10; ++i) store_->NewIterator(false, keys)->SeekToLast();
-  ReclaimUntil([this] { return store_->reclaimer()->IsIdle(); });
-  EXPECT_LT(StepsWastedBackward(*store_, keys), 3U);
-}
-#endif
-
-// Records the target of a seek in a database whose only key is "m".
-class SeekRecorder : public leveldb::Iterator {
- public:
-  explicit SeekRecorder(std::string* target) : target_(target) {}
-  void Seek(const leveldb::Slice& target) override { *target_ = target.ToString(); }
-  bool Valid() const override { return true; }
-  leveldb::Slice key() const override { return "m"; }
-  leveldb::Slice value() const override { return {}; }
-  leveldb::Status status() const override { return {}; }
-  void SeekToFirst() override {}
-  void SeekToLast() override {}
-  void Next() override {}
-  void Prev() override {}
-
- private:
-  std::string* target_;
-};
-
-TEST(EmptyRangesTest, ASecondSeekStartsBehindTheRangeUntilAPutDividesIt) {
-  EmptyRanges ranges(SystemClock(), 0, [](const model::KeyRange&, int64_t) {});
-  std::string target;
-  const auto seek = [&](const char* key) {
-    ranges.Wrap(std::make_unique<SeekRecorder>(&target))->Seek(key);
-    return target;
+// Table 2 lies between deleted keys. Its item is in a table file, in the buffer, or absent.
+TEST_F(DeletedKeysTest, OnlyTheFirstReadsPayForTheDeletedKeysOfANeighbour) {
+  Reopen(/*write_buffer_bytes=*/16 << 20, /*slow_step_us=*/5000);
+  for (const uint64_t table : {1, 3}) DeleteUnseen(table, 5000);
+  const auto expect_cheap_reads = [this](int items) {
+    for (const bool backward : {false, true}) {
+      BlocksOfRead(2, backward, items);
+      EXPECT_LE(BlocksOfRead(2, backward, items), 6) << items << " " << backward;
+    }
   };
-  EXPECT_EQ(seek("a"), "a");
-  EXPECT_EQ(seek("c"), "m");
+  ASSERT_TRUE(store_->database().Flush().ok());
+  EXPECT_GT(BlocksOfRead(2, /*backward=*/true, 0), 40);
+  expect_cheap_reads(0);
+  Put(ItemKey(2, 1), 10);
+  expect_cheap_reads(1);
+  ASSERT_TRUE(store_->database().Flush().ok());
+  expect_cheap_reads(1);
+}
+
+TEST_F(DeletedKeysTest, OnlyTheFirstReadPaysForDeletesThatAreStillInTheBuffer) {
+  Reopen(/*write_buffer_bytes=*/16 << 20, /*slow_step_us=*/100);
+  for (const bool backward : {false, true}) {
+    const uint64_t table = backward ? 1 : 2;
+    for (uint64_t i = 0; i < 1000; ++i) Put(ItemKey(table, i), 1000);
+    ASSERT_TRUE(store_->database().Flush().ok());
+    for (uint64_t i = 1; i < 999; ++i) Delete(ItemKey(table, i));
+    EXPECT_GT(BlocksOfRead(table, backward, 2), 200);
+    EXPECT_LE(BlocksOfRead(table, backward, 2), 20);
+  }
+}
+
+TEST_F(DeletedKeysTest, AReadOfManyDeletedKeysCausesTheirCompaction) {
+  Reopen(/*write_buffer_bytes=*/16 << 20, /*slow_step_us=*/100);
+  for (const bool backward : {false, true}) {
+    DeleteUnseen(backward ? 1 : 2, 40'000);
+    ASSERT_TRUE(store_->database().Flush().ok());
+    ASSERT_GT(store_->ApproximateBytes(), 300'000U);
+    BlocksOfRead(backward ? 1 : 2, backward, 0);
+    ReclaimUntil([this] { return store_->reclaimer()->IsIdle(); });
+    EXPECT_LT(store_->ApproximateBytes(), 10'000U);
+  }
+}
+
+TEST(EmptyRangesTest, AMoveSkipsARangeUntilAPutDividesIt) {
+  EmptyRanges ranges(/*cost_min=*/1);
+  const auto skip = [&](std::string boundary, bool is_forward) {
+    ranges.Skip(ranges.epoch(), boundary, is_forward);
+    return boundary;
+  };
+  const uint64_t first_epoch = ranges.epoch();
+  ranges.Add(first_epoch, {"a", "m"}, 10);
+  EXPECT_EQ(skip("c", true), "m");
+  EXPECT_EQ(skip("m", false), "a");
   leveldb::WriteBatch batch;
   batch.Put("g", "");
   ranges.Written(batch);
-  EXPECT_EQ(seek("h"), "m");
-  EXPECT_EQ(seek("c"), "g");
-  EXPECT_EQ(ranges.Skip("h"), "m");
-  EXPECT_EQ(ranges.Skip("x"), "x");
+  ranges.Add(first_epoch, {"a", "z"}, 10);
+  EXPECT_EQ(skip("h", true), "m");
+  EXPECT_EQ(skip("c", true), "g");
+  EXPECT_EQ(skip("k", false), std::string("g\0", 2));
+  EXPECT_EQ(skip("x", true), "x");
+  std::string boundary = "h";
+  EXPECT_FALSE(ranges.Skip(first_epoch, boundary, true));
 }
 
 TEST_F(DeletedKeysTest, ARequestedRangeGivesItsSpaceBackAndItsNeighbourStays) {
@@ -200,10 +268,10 @@ TEST_F(DeletedKeysTest, DeletesThatPileUpAreCompactedWithoutARequest) {
 TEST_F(DeletedKeysTest, AThirdOfARangeIsCompactedAfterTheDeletesEndOrOnATightDisk) {
   simulation::Simulation simulation(1);
   const simulation::SimulatedClock clock(simulation, 1);
-  FlushShield shield;
-  Reclaimer reclaimer(store_->database(), shield, *reclaims_, clock);
+  Reclaimer reclaimer(store_->database(), *reclaims_, clock);
   for (uint64_t i = 0; i < 3000; ++i) Put(ItemKey(1, i), 1000);
-  store_->database().CompactRange(nullptr, nullptr);
+  ASSERT_TRUE(store_->database().Flush().ok());
+  store_->database().Compact("", kAfterAllKeys);
   for (uint64_t i = 0; i < 3000; i += 3) reclaimer.Deleting(ItemKey(1, i));
   for (const bool has_ended : {false, true}) {
     simulation.RunFor(std::chrono::seconds(6));

@@ -79,6 +79,7 @@ TEST_P(FlushShieldTest, TheStoreFailsStaysReadableAndOpensAgain) {
   ASSERT_TRUE(Write(*store, 3).ok());
   ASSERT_TRUE(Write(*store, 4, /*padding=*/3 << 20).ok());
   ASSERT_TRUE(Write(*store, 5).ok());
+  AwaitFlushes();
   holding_.InjectError(GetParam().operation, GetParam().path_part, 0, 1,
                        absl::ResourceExhaustedError("the disk is full"));
   holding_.is_holding = false;

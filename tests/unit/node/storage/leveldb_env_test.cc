@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "common/base/check.h"
+#include "leveldb/db.h"
 #include "tests/simulation/env/simulated_file_system.h"
 
 namespace ringleader {
@@ -56,7 +57,9 @@ TEST_F(LevelDbEnvTest, NobodyWaitsForAFlushAfterAFailedWrite) {
   std::promise<void> end;
   env.Schedule(
       [](void* promise) { static_cast<std::promise<void>*>(promise)->get_future().wait(); }, &end);
-  auto waited = std::async(std::launch::async, [&env] { env.AwaitDurable(5); });
+  auto waited = std::async(std::launch::async, [&env] {
+    env.AwaitWork([&env] { return env.IsIdle() || !env.write_failure().ok(); });
+  });
   EXPECT_EQ(waited.wait_for(std::chrono::milliseconds(20)), std::future_status::timeout);
   leveldb::WritableFile* made = nullptr;
   ASSERT_TRUE(env.NewWritableFile("/store/000007.ldb", &made).ok());
@@ -69,6 +72,24 @@ TEST_F(LevelDbEnvTest, NobodyWaitsForAFlushAfterAFailedWrite) {
   EXPECT_EQ(env.write_failure().code(), absl::StatusCode::kInternal);
   end.set_value();
   waited.wait();
+}
+
+// LevelDB's memtable may hold half of a write buffer, which must never become a table file.
+TEST_F(LevelDbEnvTest, AManualCompactionFlushesNothing) {
+  LevelDbEnv env(disk_, SystemClock(), *compactions_, *flushes_);
+  leveldb::Options options;
+  options.env = &env;
+  options.create_if_missing = true;
+  leveldb::DB* opened = nullptr;
+  ASSERT_TRUE(leveldb::DB::Open(options, "/store", &opened).ok());
+  const std::unique_ptr<leveldb::DB> database(opened);
+  for (const bool is_announced : {true, false}) {
+    ASSERT_TRUE(database->Put({}, "key", "value").ok());
+    env.SetCompactsManually(is_announced);
+    database->CompactRange(nullptr, nullptr);
+    EXPECT_EQ(env.table_bytes() == 0, is_announced);
+  }
+  EXPECT_TRUE(env.write_failure().ok());
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
-// Protects the functions of LevelDB that the linker replaces, which it would skip silently if a new
-// version renamed them.
+// Protects a function of LevelDB that the linker replaces, which it would skip silently if a new
+// version renamed it.
 #include <gtest/gtest.h>
 
 #include "tests/unit/node/storage/store_fixture.h"

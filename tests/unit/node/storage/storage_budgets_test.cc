@@ -29,12 +29,6 @@ class StorageBudgetsTest : public StoreTest {
     CHECK_OK(Write(store, store.state().applied.last.index + 1, 8 << 10));
   }
 
-  void AwaitFlushes() {
-    std::promise<void> done;
-    flushes_->Post([&done] { done.set_value(); });
-    done.get_future().wait();
-  }
-
   // No flush runs while the result exists.
   std::unique_ptr<std::promise<void>> HoldFlushes() {
     auto hold = std::make_unique<std::promise<void>>();
@@ -56,11 +50,15 @@ TEST_F(StorageBudgetsTest, ManyStoresShareTheMemoryAndTheOpenFiles) {
     for (const auto& store : stores) total += store->replay_bytes();
     ASSERT_LE(total, 1u << 20);
   }
-  const auto view = budgets_.tables.NewView(nullptr);
-  for (const auto& store : stores) ExpectPrefix(*store);
-  EXPECT_GT(view->TotalCharge(), 0u);
+  size_t tables = 0;
+  for (const auto& store : stores) {
+    ExpectPrefix(*store);
+    tables += store->LiveFiles().size() - 1;
+  }
+  EXPECT_GT(tables, 16u);
+  EXPECT_THAT(budgets_.tables.descriptors(), testing::AllOf(testing::Gt(0u), testing::Le(16u)));
   stores.clear();
-  EXPECT_EQ(view->TotalCharge(), 0u);
+  EXPECT_EQ(budgets_.tables.descriptors(), 0u);
 }
 
 TEST_F(StorageBudgetsTest, AStoreIsCongestedAndInDebtBeforeAWriteWouldBlock) {
@@ -110,6 +108,12 @@ TEST_F(StorageBudgetsTest, WritesGoOnWhileACaptureWaitsForItsFlush) {
   EXPECT_EQ(captured->last.index, 2u);
   EXPECT_EQ(copy->state().applied, *captured);
   ExpectPrefix(*copy);
+}
+
+TEST(OpenTablesTest, ADatabaseKeepsTheTablesOpenThatItsPartOfTheMemoryHolds) {
+  const OpenTables tables(/*bytes_max=*/128 << 20, /*descriptors_max=*/16);
+  EXPECT_EQ(tables.TablesMax(1, 8 << 20), 1600);
+  EXPECT_EQ(tables.TablesMax(8, 8 << 20), 200);
 }
 
 TEST(CompactionQueueTest, RunsTheMostUrgentFirst) {

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <future>
 #include <map>
 #include <memory>
 #include <string>
@@ -51,6 +52,15 @@ class StoreTest : public testing::Test {
     store = nullptr;
     disk_.Restart();
     store = Open();
+  }
+
+  // A flush is two tasks: the first passes the buffer to LevelDB, which posts the second.
+  void AwaitFlushes() {
+    for (int task = 0; task < 2; ++task) {
+      std::promise<void> done;
+      flushes_->Post([&done] { done.set_value(); });
+      done.get_future().wait();
+    }
   }
 
   // Entry `index` writes its number under one of a few keys: state at an index is known.

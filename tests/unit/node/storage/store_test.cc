@@ -54,7 +54,7 @@ TEST_F(StoreTest, MemtablesWrittenOutByThemselvesCount) {
 // that it calls durable just what it has written.
 TEST_F(StoreTest, ACheckpointIsWrittenInTheBackground) {
   auto store = Open();
-  std::promise<void> go, done;
+  std::promise<void> go;
   flushes_->Post([&go] { go.get_future().wait(); });
   for (Index index = 2; index <= 20; ++index) CHECK_OK(Write(*store, index));
   EXPECT_GT(store->replay_bytes(), 19 * 200u);
@@ -65,8 +65,7 @@ TEST_F(StoreTest, ACheckpointIsWrittenInTheBackground) {
   EXPECT_GT(store->replay_bytes(), 200u);
   EXPECT_EQ(store->durable(), 1u);
   go.set_value();
-  flushes_->Post([&done] { done.set_value(); });
-  done.get_future().wait();
+  AwaitFlushes();
   EXPECT_EQ(store->durable(), 20u);
   CutPowerAndReopen(store);
   EXPECT_EQ(store->state().applied.last.index, 20u);
@@ -146,7 +145,8 @@ TEST_F(StoreTest, AFailureInTheBackgroundIsSeen) {
   disk_.InjectError(SimulatedFileSystem::Operation::kSync, ".ldb", 0, 1,
                     absl::ResourceExhaustedError("no space"));
   Index index = 1;
-  while (store->Measure().memtable_bytes < 64 << 10) ASSERT_TRUE(Write(*store, ++index, 2000).ok());
+  while (store->Measure().memtable_bytes <= 64 << 10)
+    ASSERT_TRUE(Write(*store, ++index, 2000).ok());
   // The write that finds the memtable full freezes it, and waits for nothing.
   ASSERT_TRUE(Write(*store, ++index, 2000).ok());
   const Instant began = SystemClock().Now();
@@ -315,8 +315,8 @@ TEST_F(StoreTest, WorkThatIsMovedAheadRunsOnce) {
     EXPECT_EQ(runs, 0);  // a compaction, which waits for its turn
     create_log("/store/000005.log");
     drain(*flushes_);
-    EXPECT_EQ(runs, 1);            // a memtable is frozen
-    env.AwaitDurable(UINT64_MAX);  // nothing is under way any more
+    EXPECT_EQ(runs, 1);  // a memtable is frozen
+    EXPECT_TRUE(env.IsIdle());
   }
   release.set_value();
   drain(*compactions_);

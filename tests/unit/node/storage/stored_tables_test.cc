@@ -82,9 +82,7 @@ TEST_F(StoredTablesTest, ReplicasShareDefinitionsAndKnowWhichTablesHaveKeys) {
   const StoredTables loaded = Reloaded();
   EXPECT_EQ(loaded.applied().Get(1), tables_.applied().Get(1));
   EXPECT_TRUE(loaded.uses().contains(3));
-#ifndef RINGLEADER_SHARED_LEVELDB
   EXPECT_EQ(loaded.uses().size(), 1U);
-#endif
 }
 
 TEST_F(StoredTablesTest, ReportsListOnlyChanges) {
