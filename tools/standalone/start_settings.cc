@@ -177,7 +177,7 @@ void StartSettings::Define(OptionSet& options) {
   options.Add({.name = "node-admin-listen",
                .help = "The host:port of the node's admin pages; by default 127.0.0.1:9100."},
               &node.admin_listen);
-  coordinator.security.Define(options, PeerRole::kCoordinator);
+  coordinator.security.Define(options, PeerRole::kCoordinator, /*has_all_roles=*/true);
   coordinator.access.Define(options);
   coordinator.issuers.Define(options);
 }

@@ -19,12 +19,13 @@ absl::Status ParseNetworks(absl::string_view option, const std::vector<std::stri
 
 }  // namespace
 
-void SecuritySettings::Define(OptionSet& options, PeerRole role) {
+void SecuritySettings::Define(OptionSet& options, PeerRole role, bool has_all_roles) {
   options.BeginGroup("Security");
+  const std::string folder =
+      has_all_roles ? "DIR of `ringctl security init DIR`, which holds 'coordinator' and 'node'"
+                    : absl::StrCat("'", RoleName(role), "' that `ringctl security init` created");
   options.Add({.name = "secrets",
-               .help = absl::StrCat("The folder '", RoleName(role),
-                                    "' that `ringctl security init` created. It turns on TLS and "
-                                    "access control")},
+               .help = absl::StrCat("The folder ", folder, ". It turns on TLS and access control")},
               &secrets);
   if (role != PeerRole::kGateway) {
     options.Add(

@@ -29,7 +29,8 @@ struct SecuritySettings {
   std::vector<std::string> redis_allowed_networks;
 
   // Adds the options of `role` to `options`, under a heading of their own.
-  void Define(OptionSet& options, PeerRole role);
+  // A process that `has_all_roles` takes the folder above those of the roles.
+  void Define(OptionSet& options, PeerRole role, bool has_all_roles = false);
   // Returns whether listeners may bind addresses other than loopback.
   bool may_leave_loopback() const { return insecure || (!secrets.empty() && tls == "require"); }
 };

@@ -193,7 +193,8 @@ void AddRedisCommands(CLI::App& app, Context& context) {
   CLI::App* const copy =
       add("copy", "Copy all keys and functions from a running Redis server", CopyRedisServer);
   copy->add_option("--from", arguments->source,
-                   "The server's URL: redis://[USER:PASSWORD@]HOST[:PORT], or rediss:// for TLS")
+                   "The server's URL: redis://[USER:PASSWORD@]HOST[:PORT], or rediss:// for TLS. "
+                   "Other users can see arguments, so put a password only into the variable")
       ->envname("SOURCE_REDIS_URL")
       ->required();
   copy->add_option("--from-ca-file", arguments->source_authority,
