@@ -42,6 +42,7 @@ BucketHandle::Found EntryOfRead(const OpenedTable& bucket, absl::string_view key
 Future<absl::Status> PutKey(const OpenedTable& bucket, absl::string_view key,
                             absl::string_view value, const BucketPutOptions& options) {
   absl::Status valid = CheckBucketValue(value, options.ttl);
+  valid.Update(CheckExpires(bucket, options.ttl));
   if (options.if_absent && options.if_version.has_value())
     valid.Update(InvalidForBucket("set either if_absent or if_version"));
   if (!valid.ok()) return Future<absl::Status>::Ready(InBucket(bucket, valid));
@@ -62,8 +63,9 @@ Future<absl::Status> DeleteKey(const OpenedTable& bucket, absl::string_view key,
 
 Future<absl::Status> TouchKey(const OpenedTable& bucket, absl::string_view key,
                               std::chrono::milliseconds ttl) {
-  if (const absl::Status valid = CheckBucketValue("", ttl); !valid.ok())
-    return Future<absl::Status>::Ready(InBucket(bucket, valid));
+  absl::Status valid = CheckBucketValue("", ttl);
+  valid.Update(CheckExpires(bucket, ttl));
+  if (!valid.ok()) return Future<absl::Status>::Ready(InBucket(bucket, valid));
   const Clock& clock = bucket.runtime().clock();
   WriteOptions options = RequirePresence(clock);
   if (ttl.count() > 0) options.values.Set(":end", ExpiryAfter(ttl, clock));

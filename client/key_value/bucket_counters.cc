@@ -114,8 +114,9 @@ Future<absl::StatusOr<int64_t>> IncrementCounter(OpenedTable bucket, std::string
 
 Future<absl::StatusOr<int64_t>> IncrementKey(const OpenedTable& bucket, absl::string_view key,
                                              int64_t by, std::chrono::milliseconds ttl) {
-  if (const absl::Status valid = CheckBucketValue("", ttl); !valid.ok())
-    return Future<absl::StatusOr<int64_t>>::Ready(InBucket(bucket, valid));
+  absl::Status valid = CheckBucketValue("", ttl);
+  valid.Update(CheckExpires(bucket, ttl));
+  if (!valid.ok()) return Future<absl::StatusOr<int64_t>>::Ready(InBucket(bucket, valid));
   return IncrementCounter(bucket, std::string(key), {by, ttl});
 }
 

@@ -90,6 +90,12 @@ absl::Status CheckBucketValue(absl::string_view value, std::chrono::milliseconds
   return absl::OkStatus();
 }
 
+absl::Status CheckExpires(const OpenedTable& bucket, std::chrono::milliseconds ttl) {
+  if (ttl.count() == 0 || !bucket.lacks_expiry()) return absl::OkStatus();
+  return InvalidForBucket("a lifetime needs the table's expiry; run `ringctl table update ",
+                          bucket.name(), " --expiry expires`, and open the bucket again");
+}
+
 absl::Status InBucket(const OpenedTable& bucket, const absl::Status& error) {
   if (error.ok()) return error;
   absl::string_view cause = error.message();

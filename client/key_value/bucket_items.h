@@ -40,6 +40,8 @@ absl::Status InvalidForBucket(const Parts&... parts) {
 absl::Status CheckBucketKey(const OpenedTable& bucket, absl::string_view key,
                             absl::string_view what = "key");
 absl::Status CheckBucketValue(absl::string_view value, std::chrono::milliseconds ttl);
+// Refuses a lifetime after which no node would delete the value.
+absl::Status CheckExpires(const OpenedTable& bucket, std::chrono::milliseconds ttl);
 // These add the bucket's name to an error. The second also explains an invalid key.
 absl::Status InBucket(const OpenedTable& bucket, const absl::Status& error);
 absl::Status ForKey(const OpenedTable& bucket, absl::string_view key, const absl::Status& error);

@@ -53,6 +53,7 @@ BucketTransaction& BucketTransaction::IfPresent(absl::string_view key) {
 BucketTransaction& BucketTransaction::Put(absl::string_view key, absl::string_view value,
                                           std::chrono::milliseconds ttl) {
   status_.Update(key_value::CheckBucketValue(value, ttl));
+  status_.Update(key_value::CheckExpires(*bucket_, ttl));
   Change& change = changes_[std::string(key)];
   change.kind = TransactionAction::Kind::kPut;
   change.value = std::string(value);

@@ -44,7 +44,7 @@ absl::StatusOr<OpenedTable> OpenedAs(const OpenedTable& unopened, const model::T
     misfit = absl::StrCat("the table has the expiry attribute \"", table.expiry_attribute,
                           "\"; turn its expiry off, or choose another name");
   } else {
-    return unopened.WithOrder(table.key.sort.has_value());
+    return unopened.WithSchema(table);
   }
   return CannotOpen(table.name, shape, MakeError(ErrorKind::kValidation, misfit));
 }

@@ -29,7 +29,13 @@ class OpenedTable {
   bool is_ordered() const { return is_ordered_; }
   Runtime& runtime() const { return *runtime_; }
   client::BucketSender& sender() const { return *sender_; }
-  OpenedTable WithOrder(bool is_ordered) const { return {sender_, *runtime_, name_, is_ordered}; }
+  // Returns whether the table had its expiry turned off when it was opened.
+  bool lacks_expiry() const { return lacks_expiry_; }
+  OpenedTable WithSchema(const model::TableSchema& schema) const {
+    OpenedTable opened(sender_, *runtime_, name_, schema.key.sort.has_value());
+    opened.lacks_expiry_ = schema.expiry_attribute.empty();
+    return opened;
+  }
 
   // No read of these two comes from a client's own cache.
   void Execute(data::v1::Request request, client::ResponseCallback done) const {
@@ -51,6 +57,7 @@ class OpenedTable {
   Runtime* runtime_;
   std::string name_;
   bool is_ordered_;
+  bool lacks_expiry_ = false;
 };
 
 }  // namespace ringleader::key_value

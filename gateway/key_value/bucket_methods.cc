@@ -141,6 +141,7 @@ void WriteBatch(const CallPointer& call, const OpenedTable& bucket,
   for (const kv::v1::Write& write : request.writes()) {
     valid.Update(key_value::CheckBucketKey(bucket, write.key()));
     valid.Update(key_value::CheckBucketValue(write.value(), milliseconds(write.ttl_ms())));
+    valid.Update(key_value::CheckExpires(bucket, milliseconds(write.ttl_ms())));
     last[write.key()] = &write;
   }
   if (!valid.ok()) return call->Finish(key_value::InBucket(bucket, valid));
