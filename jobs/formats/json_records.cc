@@ -28,11 +28,6 @@ bool IsWriteRequestList(absl::string_view value) {
   return !first.empty() && (first[0].name == "PutRequest" || first[0].name == "DeleteRequest");
 }
 
-// The keys of Consul and etcd fit only a table with the key of a bucket.
-bool TakesExportedKeys(const ReadOptions& options) {
-  return options.partition_key == "key" && options.notation == Notation::kAuto;
-}
-
 bool HoldsItems(const JsonMember& member, const ReadOptions& options) {
   if (member.name == kEtcdListName && TakesExportedKeys(options) &&
       absl::StartsWith(member.value, "["))
@@ -64,7 +59,7 @@ class JsonRecordParser {
                                                 : ""));
       }
       if (key->is_left_out) return std::nullopt;
-      return Record{.line = line, .item = std::move(key->item)};
+      return Record{.line = line, .item = std::move(key->item), .consul_value = key->consul_value};
     }
     Record record{.line = line, .item = model::Item()};
     bool is_mixed = false;

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "common/base/status.h"
 #include "jobs/formats/json_outline.h"
@@ -49,6 +50,12 @@ bool HasLayout(const std::vector<JsonMember>& members, const KeyExportLayout& la
   });
 }
 
+// Abseil would also take spaces and missing padding, and so most short texts.
+bool DecodeExactBase64(const std::string& text, std::string& bytes) {
+  const std::string joined = absl::StrReplaceAll(text, {{"\r", ""}, {"\n", ""}});
+  return absl::Base64Unescape(joined, &bytes) && absl::Base64Escape(bytes) == joined;
+}
+
 // Parses one member at a time, because the Base64 of a large value exceeds the limit of an item.
 absl::StatusOr<std::string> ExportedBytes(const std::vector<JsonMember>& members,
                                           absl::string_view name, bool is_encoded) {
@@ -59,8 +66,7 @@ absl::StatusOr<std::string> ExportedBytes(const std::vector<JsonMember>& members
   const model::AttributeValue* const text = parsed.Find("text");
   std::string bytes;
   if (text != nullptr && text->is_string() && !is_encoded) return text->bytes();
-  if (text != nullptr && text->is_string() && absl::Base64Unescape(text->bytes(), &bytes))
-    return bytes;
+  if (text != nullptr && text->is_string() && DecodeExactBase64(text->bytes(), bytes)) return bytes;
   return absl::InvalidArgumentError(absl::StrCat(
       "the record looks like a key of Consul or etcd, but its \"", name, "\" is not ",
       is_encoded ? "Base64" : "a string", "; `--notation plain` stores records as they are"));
@@ -92,6 +98,13 @@ std::optional<ExportedKey> ParseExportedKey(absl::string_view json) {
   if (layout == kKeyExportLayouts.end() || JsonValueLength(json) != json.size())
     return std::nullopt;
   ExportedKey exported{ExportedItem(members, *layout), ""};
+  if (!layout->has_encoded_key) {
+    if (exported.item.ok()) {
+      exported.consul_value = ConsulValue::kDecoded;
+    } else if (!ExportedBytes(members, layout->value, /*is_encoded=*/true).ok()) {
+      exported.consul_value = ConsulValue::kPlain;
+    }
+  }
   if (!exported.item.ok()) return exported;
   const auto is_set = [&members](absl::string_view name) {
     return FindMember(members, name).find_first_not_of("0\"") != absl::string_view::npos;

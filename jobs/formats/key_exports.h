@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "jobs/formats/record_reader.h"
 #include "model/item.h"
 
 namespace ringleader::records {
@@ -18,7 +19,13 @@ struct ExportedKey {
   absl::StatusOr<model::Item> item;  // the string `key` and the binary `value`, as in a bucket
   std::string warning;               // if the record has something that the item cannot hold
   bool is_left_out = false;
+  ConsulValue consul_value = ConsulValue::kNone;
 };
+
+// The keys of Consul and etcd fit only a table with the key of a bucket.
+inline bool TakesExportedKeys(const ReadOptions& options) {
+  return options.partition_key == "key" && options.notation == Notation::kAuto;
+}
 
 // Returns nothing unless the object has exactly the members of a key in `consul kv export`, in
 // Consul's HTTP API or in etcd's JSON.

@@ -8,10 +8,12 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "jobs/formats/consul_values.h"
 #include "jobs/formats/csv.h"
 #include "jobs/formats/ion.h"
 #include "jobs/formats/json_outline.h"
 #include "jobs/formats/json_records.h"
+#include "jobs/formats/key_exports.h"
 #include "jobs/formats/workbench.h"
 #include "model/item_codec.h"
 
@@ -168,6 +170,8 @@ absl::StatusOr<std::unique_ptr<RecordReader>> OpenRecords(ReadBytes input, ReadO
   } else {
     ASSIGN_OR_RETURN(reader, OpenText(std::move(text), options));
   }
+  if (TakesExportedKeys(options) && !options.trusts_base64)
+    reader = CheckingConsulValues(std::move(reader));
   if (options.reports_duplicates)
     reader = std::make_unique<DuplicateReportingReader>(std::move(reader), std::move(options));
   if (requires_records) return std::make_unique<NonEmptyReader>(std::move(reader));

@@ -46,16 +46,21 @@ struct ReadOptions {
   bool doubts_apostrophes = false;
   // Outside an export, this CSV column may have any letter case, and its empty cell is a string.
   std::string value_column = {};
+  bool trusts_base64 = false;  // decodes a value of Consul that could also be plain text
 
   // Sets the names of the keys and of the expiry attribute, and the types of all key columns.
   void UseKeysOf(const model::TableSchema& schema);
 };
+
+// How the value of a key of Consul was read. kNone is any other record.
+enum class ConsulValue : uint8_t { kNone, kDecoded, kPlain };
 
 struct Record {
   uint64_t line = 0;
   absl::StatusOr<model::Item>
       item;              // an error: this record is broken, and the others may still be read
   bool deletes = false;  // `item` is the key of an item to delete
+  ConsulValue consul_value = ConsulValue::kNone;
 };
 
 class RecordReader {

@@ -22,6 +22,13 @@ absl::Status CopyInPlace(FileSystem& file_system, const std::string& from, const
   return target->Close();
 }
 
+// In a user's folder the name is hidden, so that no import, wildcard or other program takes the
+// file for a finished one. That folder may also hold a file of the user's own that ends in ".new".
+std::string TemporaryNameOf(std::string target, Readers readers) {
+  if (readers == Readers::kGroup) return target + ".new";
+  return target.insert(target.rfind('/') + 1, ".") + ".ringleader-new";
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<FileReplacement>> FileReplacement::Begin(FileSystem& file_system,
@@ -32,9 +39,7 @@ absl::StatusOr<std::unique_ptr<FileReplacement>> FileReplacement::Begin(FileSyst
   ASSIGN_OR_RETURN(replacement->file_, file_system.OpenIfStream(path));
   if (replacement->file_ != nullptr) return replacement;
   ASSIGN_OR_RETURN(replacement->target_, file_system.FollowLinks(path));
-  // A user's folder may hold a file of the user's own that ends in ".new".
-  const std::string temporary =
-      absl::StrCat(replacement->target_, readers == Readers::kGroup ? ".new" : ".ringleader-new");
+  const std::string temporary = TemporaryNameOf(replacement->target_, readers);
   ASSIGN_OR_RETURN(replacement->file_,
                    file_system.CreateReplacement(temporary, replacement->target_, readers));
   replacement->temporary_ = temporary;

@@ -89,7 +89,8 @@ class ProcessesTest(unittest.TestCase):
             self.assertNotEqual(partial.returncode, 0)
             names = ", ".join(map(str, lost))
             self.assertIn(f"{len(lost)} of 8 partitions could not be read: {names}", partial.stderr)
-            with open(path) as file:
+            self.assertFalse(os.path.exists(path))
+            with open(f"{path}.incomplete") as file:
                 exported = [json.loads(line) for line in file]
             self.assertGreater(len(exported), 0)
             self.assertLess(len(exported), len(rows))

@@ -117,7 +117,7 @@ class WrittenFilesTest(unittest.TestCase):
 
     def test_two_exports_to_one_file_do_not_mix(self) -> None:
         file = Path(self.cluster.directory, "shared.json")
-        with open(f"{file}.ringleader-new", "w") as unfinished:
+        with open(file.with_name(".shared.json.ringleader-new"), "w") as unfinished:
             fcntl.flock(unfinished, fcntl.LOCK_EX)
             self.assertIn("by another process", self.cluster.output("export", "things", str(file)))
         self.cluster.ringctl("export", "things", str(file))

@@ -89,7 +89,7 @@ absl::Status CopyProgress::Save(Duration age_max) {
   json.End().Integer("began_at", began_at_).Boolean("was_empty", was_empty_);
   json.Array("dropped_indexes");
   for (const std::string& index : dropped_indexes_) json.Text(index);
-  return ProgressFileError(ReplaceFile(PosixFileSystem(), path_, json.Line()));
+  return ProgressFileError(ReplaceFile(PosixFileSystem(), path_, json.Line(), Readers::kOwner));
 }
 
 absl::Status CopyProgress::Remove() {

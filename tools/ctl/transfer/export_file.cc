@@ -147,9 +147,9 @@ absl::Status ExportFile::End() {
 
 std::string ExportFile::EndIncomplete(uint64_t items) {
   if (has_failed_ || items == 0) return Outcome();
-  const bool keeps_old =
-      file_ != nullptr && !file_->is_stream() && file_system_.Exists(path_).value_or(true);
-  const std::string written = keeps_old ? file_->Divert(kIncompleteSuffix) : path_;
+  const bool is_file = file_ != nullptr && !file_->is_stream();
+  const bool keeps_old = is_file && file_system_.Exists(path_).value_or(true);
+  const std::string written = is_file ? file_->Divert(kIncompleteSuffix) : path_;
   if (const absl::Status ended = End(); !ended.ok()) return std::string(ended.message());
   return absl::StrCat(keeps_old ? path_ + " was not changed; " : "", items,
                       " items were written to ", written, ", which is incomplete");

@@ -21,8 +21,10 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr size_t kFileChunkBytes = 64 << 10;
-constexpr auto kLeftoverSuffixes =
-    std::to_array<absl::string_view>({kIncompleteSuffix, kCopyStateSuffix, kBulkStateSuffix});
+// Temporary files have hidden names (file_replacement.h). These names are for users, or are those
+// of ringctl 0.13.
+constexpr auto kLeftoverSuffixes = std::to_array<absl::string_view>(
+    {kIncompleteSuffix, kCopyStateSuffix, kBulkStateSuffix, ".ringleader-new"});
 
 absl::Status Unreadable(const fs::path& path, absl::string_view why) {
   return MakeError(ErrorKind::kNotFound, absl::StrCat("can't read ", path.string(), ": ", why));

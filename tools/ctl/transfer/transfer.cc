@@ -145,6 +145,8 @@ void AddImportCommand(CLI::App& app, Context& context) {
       ->add_option("--encoding", in->options.encoding,
                    "The encoding of the files, such as utf-16, windows-1252 or cp932")
       ->capture_default_str();
+  importing->add_flag("--base64", in->options.trusts_base64,
+                      "Decode the values of Consul's keys even if they could be plain text");
   importing->add_flag("--trim", in->options.trims_cells, "Remove the spaces around CSV values");
   importing
       ->add_option("--skip-lines", in->options.skipped_lines,
