@@ -25,12 +25,19 @@ void HideUnreadableSettings(const access::Caller& caller, int64_t now_s, v1::Tab
     const auto is_hidden = [&](const auto& each) { return hides(action, each.stream_id()); };
     all.erase(std::remove_if(all.begin(), all.end(), is_hidden), all.end());
   };
+  const int tags = settings.tags_size();
+  const int policies = settings.policies_size();
   if (hides("dynamodb:ListTagsOfResource", 0)) settings.clear_tags();
   erase_hidden("dynamodb:ListTagsOfResource", *settings.mutable_stream_tags());
   erase_hidden("dynamodb:GetResourcePolicy", *settings.mutable_policies());
   if (settings.ByteSizeLong() == bytes) return;
   // `ringctl copy` would take empty settings for missing ones, and replace them.
   settings.mutable_throughput();
+  // A policy without a text names the missing action, so that a copy drops no denial unnoticed.
+  if (settings.policies_size() < policies)
+    settings.add_policies()->set_revision("dynamodb:GetResourcePolicy");
+  if (settings.tags_size() < tags)
+    settings.add_policies()->set_revision("dynamodb:ListTagsOfResource");
   table.set_settings(settings.SerializeAsString());
 }
 

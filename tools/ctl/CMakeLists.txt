@@ -8,7 +8,7 @@ list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cc$")
 file(GLOB key_value_sources CONFIGURE_DEPENDS key_value/*.cc)
 file(GLOB repair_sources CONFIGURE_DEPENDS repair/*.cc tables/sql*.cc)
 list(REMOVE_ITEM ctl_sources ${key_value_sources} ${repair_sources})
-ringleader_library(ctl PLAIN SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page ringleader::table_definition ringleader::snapshot_pages ringleader::object_store ringleader::crypto ringleader::redis_items OpenSSL::SSL absl::str_format absl::time ${YAML_CPP_LIBRARIES})
+ringleader_library(ctl PLAIN SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page ringleader::table_definition ringleader::snapshot_pages ringleader::object_store ringleader::crypto ringleader::policy ringleader::redis_items OpenSSL::SSL absl::str_format absl::time ${YAML_CPP_LIBRARIES})
 target_include_directories(ringleader_ctl SYSTEM PUBLIC ${CLI11_INCLUDE_DIR})
 # g++ 12 takes the inlined move of a long string for a copy of a short one.
 target_compile_options(ringleader_ctl PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds>)

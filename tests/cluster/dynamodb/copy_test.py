@@ -117,7 +117,9 @@ class CopyTest(GatewayTest):
     def test_a_copy_warns_of_a_dropped_policy_and_of_earlier_items(self) -> None:
         statement = {"Effect": "Deny", "Principal": "*", "Action": "dynamodb:DeleteItem", "Resource": "*"}
         table = self.filled_table(ResourcePolicy=json.dumps({"Statement": statement}))
-        first, second = self.copy(table), self.copy(table)
+        refused = self.copy(table)
+        self.assertEqual((refused.returncode, "has a Deny" in refused.stderr), (1, True))
+        first, second = self.copy(table, "--drop-denials"), self.copy(table, "--drop-denials")
         self.assertIn("resource policy is not copied", first.stderr)
         self.assertNotIn("already has items", first.stderr)
         self.assertIn("already has items", second.stderr)

@@ -89,6 +89,14 @@ class MigrationTest(SmallClusterTest):
         for operation in optional:  # the HTTP client makes a few attempts by itself
             self.assertIn(self.source.calls[operation], range(1, 10), operation)
 
+    def test_a_policy_that_the_source_does_not_show_may_have_a_deny(self) -> None:
+        def deny(_: Json) -> Json:
+            raise Refusal("AccessDeniedException")
+        setattr(self.source, "GetResourcePolicy", deny)
+        self.assertIn("may have a resource policy", self.copy(code=1))
+        self.copy("--drop-denials")
+        self.assert_copied(self.source)
+
     def folder(self, files: dict[str, bytes]) -> str:
         folder = Path(self.cluster.directory, str(uuid.uuid4()))
         for name, content in files.items():

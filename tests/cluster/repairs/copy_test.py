@@ -62,6 +62,14 @@ class CopyTest(RepairTest):
             self.ok("copy", self.table, self.target, *source, environment=KEYS)
         self.assertEqual(self.items(self.target), [{"id": 1}])
 
+    def test_a_target_that_would_let_the_items_expire_is_refused(self):
+        self.create([{"id": 1, "created": 1_790_000_000}])
+        self.ok("table", "create", self.target, "--key", "id:N", "--expiry", "created")
+        for source in ((), ("--from", f"http://{ENDPOINT}")):
+            self.assertIn("--no-expiry", self.refused("copy", self.table, self.target, *source, environment=KEYS))
+        self.ok("table", "update", self.target, "--no-expiry")
+        self.assertEqual(self.ok("copy", self.table, self.target), "1 items copied\n")
+
     def test_a_description_is_applied_and_what_it_lacks_is_named(self):
         self.create([], *SETTINGS)
         (self.folder / "own.json").write_text(self.ok("--output", "json", "table", "describe", self.table))

@@ -297,6 +297,8 @@ void AddCopyCommand(CLI::App& app, Context& context) {
                       "TARGET.copy-state. With --all, the folder of these files");
   command->add_flag("--verify", arguments->verifies,
                     "Compare the items of both tables. Without --follow, nothing is copied");
+  command->add_flag("--drop-denials", arguments->drops_denials,
+                    "Copy even if callers whom the source's policy or tags deny can use the copy");
   DefineLocalCopy(*command, *arguments);
   command->callback([&context, arguments, command] {
     if (arguments->source.empty() && !arguments->copies_all)

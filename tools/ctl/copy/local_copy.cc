@@ -8,6 +8,8 @@
 #include "client/protocol/table_description.h"
 #include "common/base/status.h"
 #include "ctl/apply/apply.h"
+#include "ctl/copy/denials.h"
+#include "ctl/copy/settings.h"
 #include "ctl/frame/interruption.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
@@ -52,13 +54,15 @@ absl::StatusOr<TablePlan> PlanOfLocalCopy(const Context& context, const CopyArgu
   const auto leave_out = [&context](bool is_set, absl::string_view what) {
     if (is_set) context.Warn(absl::StrCat("the copy does not get the source's ", what));
   };
-  leave_out(!settings.policies().empty(), "resource policy, so its denials do not apply there");
+  const int policies = settings.policies_size();
+  if (arguments.drops_denials) settings.clear_policies();
+  RETURN_IF_ERROR(KeepDenials(source, arguments.target, settings));
+  leave_out(settings.policies_size() < policies, "resource policy");
   leave_out(!settings.insights().empty(), "Contributor Insights");
   leave_out(!settings.stream_tags().empty(), "stream tags");
   leave_out(source.schema().replication().id() != 0, "replicas in other regions");
   leave_out(client::SchemaOf(source).archive.enabled(),
             "point-in-time recovery; `ringctl backup continuous` turns it on");
-  settings.clear_policies();
   settings.clear_insights();
   settings.clear_stream_tags();
   settings.clear_restored();
@@ -77,6 +81,25 @@ absl::StatusOr<uint64_t> CountCopiedItems(CopyTarget& target, uint64_t enough) {
     options.start_key = page.last_key;
   } while (!options.start_key.empty() && count < enough);
   return count;
+}
+
+absl::Status CheckExistingTarget(const Context& context, const CopyArguments& arguments,
+                                 client::Connection& connection, const TablePlan& plan,
+                                 const coordinator::v1::Table& existing) {
+  const TableDescription table = client::DescriptionOf(existing);
+  CopyTarget target(connection, table, arguments.parallel);
+  ASSIGN_OR_RETURN(const uint64_t items, CountCopiedItems(target, 1));
+  if (items > 0) {
+    return MakeError(ErrorKind::kTableExists,
+                     absl::StrCat("table ", table.name,
+                                  " has items, which the copy would overwrite; name another "
+                                  "table, or run `ringctl table empty` on it"));
+  }
+  if (arguments.omits_items) return absl::OkStatus();
+  RETURN_IF_ERROR(CheckExpiryOfTarget(table, plan.options.expiry_attribute));
+  // Only a secured cluster has policies that test tags.
+  return CheckHasDenials(existing, plan.settings,
+                         /*compares_tags=*/context.identity != nullptr && !arguments.drops_denials);
 }
 
 absl::Status CopyOneMoment(client::Connection& connection, const model::TableSchema& source,
@@ -117,6 +140,18 @@ absl::Status CopyOneMoment(client::Connection& connection, const model::TableSch
                    " distinct keys, so choose another --key or --sort"));
 }
 
+absl::StatusOr<std::string> ApplyCopiedTable(client::Connection& connection,
+                                             const TemplateTable& wanted) {
+  absl::StatusOr<std::string> outcome = ApplyTable(connection, wanted);
+  if (KindOf(outcome.status()) != ErrorKind::kPermissionDenied ||
+      wanted.plan.settings.policies().empty())
+    return outcome;
+  return MakeError(ErrorKind::kPermissionDenied,
+                   absl::StrCat(outcome.status().message(),
+                                ". The copy gets the source's policy, unless you add "
+                                "--drop-denials"));
+}
+
 // Expiry and protection begin after the load. Otherwise an item could expire before it is counted,
 // and a copy that has failed could not be deleted.
 absl::Status LoadLocalCopy(const Context& context, const CopyArguments& arguments,
@@ -124,7 +159,7 @@ absl::Status LoadLocalCopy(const Context& context, const CopyArguments& argument
                            TemplateTable wanted) {
   const std::string expiry = std::exchange(wanted.plan.options.expiry_attribute, "");
   const bool is_protected = std::exchange(wanted.plan.options.deletion_protection, false);
-  RETURN_IF_ERROR(ApplyTable(connection, wanted).status());
+  RETURN_IF_ERROR(ApplyCopiedTable(connection, wanted).status());
   ASSIGN_OR_RETURN(const TableDescription table, connection.DescribeTable(wanted.name));
   CopyTarget target(connection, table, arguments.parallel);
   TableUpdate last;
@@ -157,23 +192,20 @@ absl::Status CopyWithinCluster(const Context& context, const CopyArguments& argu
                                           "DescribeTable", describe));
   TemplateTable wanted{.name = arguments.target, .plan = {}};
   ASSIGN_OR_RETURN(wanted.plan, PlanOfLocalCopy(context, arguments, source.table()));
-  const absl::StatusOr<TableDescription> existing = connection->DescribeTable(wanted.name);
-  if (KindOf(existing.status()) != ErrorKind::kTableNotFound) {
+  describe.set_name(wanted.name);
+  const auto existing =
+      connection->Administer<coordinator::v1::TableResponse>("DescribeTable", describe);
+  const ErrorKind missing = KindOf(existing.status());
+  if (missing != ErrorKind::kTableNotFound && missing != ErrorKind::kNotFound) {
     RETURN_IF_ERROR(existing.status());
-    CopyTarget target(*connection, *existing, arguments.parallel);
-    ASSIGN_OR_RETURN(const uint64_t items, CountCopiedItems(target, 1));
-    if (items > 0) {
-      return MakeError(ErrorKind::kTableExists,
-                       absl::StrCat("table ", wanted.name,
-                                    " has items, which the copy would overwrite; name another "
-                                    "table, or run `ringctl table empty` on it"));
-    }
+    RETURN_IF_ERROR(
+        CheckExistingTarget(context, arguments, *connection, wanted.plan, existing->table()));
   }
   if (!arguments.omits_items) {
     return LoadLocalCopy(context, arguments, *connection, client::SchemaOf(source.table()),
                          std::move(wanted));
   }
-  ASSIGN_OR_RETURN(const std::string outcome, ApplyTable(*connection, wanted));
+  ASSIGN_OR_RETURN(const std::string outcome, ApplyCopiedTable(*connection, wanted));
   Print(context.is_json() ? "{\"copied\": 0}\n"
                           : absl::StrCat("table ", wanted.name, " is ", outcome, "\n"));
   return absl::OkStatus();

@@ -182,6 +182,16 @@ absl::StatusOr<TablePlan> PlanOfDescribed(absl::string_view described) {
   return table->plan;
 }
 
+absl::Status CheckExpiryOfTarget(const TableDescription& target, const std::string& source_expiry) {
+  if (target.expiry_attribute.empty() || target.expiry_attribute == source_expiry)
+    return absl::OkStatus();
+  return MakeError(
+      ErrorKind::kValidation,
+      absl::StrCat("table ", target.name, " exists, and would delete the copied items by their ",
+                   "attribute ", target.expiry_attribute, ", which the source does not; run ",
+                   "`ringctl table update ", target.name, " --no-expiry` first"));
+}
+
 absl::StatusOr<TableDescription> CreateLikeSource(
     CopySource& source, absl::string_view described, client::Connection& connection,
     const std::string& name, const std::function<void(absl::string_view)>& warn) {
@@ -194,6 +204,7 @@ absl::StatusOr<TableDescription> CreateLikeSource(
     warn(absl::StrCat("the tags are not copied: ", tags.message()));
   ASSIGN_OR_RETURN(TableDescription table,
                    CreateUnlessPresent(connection, name, plan.key, plan.options));
+  if (expiry.ok()) RETURN_IF_ERROR(CheckExpiryOfTarget(table, *expiry));
   RETURN_IF_ERROR(StoreSettings(connection, table, plan.settings));
   WarnOfDifferences(plan.options, table, warn);
   WarnOfUncopied(source, described, name, warn);

@@ -14,6 +14,9 @@ namespace ringleader::ctl {
 // Reads a table in the form that DescribeTable returns. The plan has no expiry and no tags.
 absl::StatusOr<TablePlan> PlanOfDescribed(absl::string_view described);
 
+// Returns an error if a table that exists would delete items which the source keeps.
+absl::Status CheckExpiryOfTarget(const TableDescription& target, const std::string& source_expiry);
+
 // `described` is the member Table of the source's DescribeTable. An existing table is used if it
 // has the same key. `warn` receives every setting that the target does not get.
 absl::StatusOr<TableDescription> CreateLikeSource(

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "ctl/copy/denials.h"
 #include "ctl/copy/verify.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/transfer/import_files.h"
@@ -80,6 +81,8 @@ absl::Status TableCopy::CheckSource() {
   ASSIGN_OR_RETURN(const std::string description, source_.CallTable("DescribeTable"));
   described_ = std::string(JsonAt(description, "Table"));
   ASSIGN_OR_RETURN(plan_, PlanOfDescribed(described_));
+  if (!arguments_.drops_denials && !arguments_.only_verifies())
+    RETURN_IF_ERROR(CheckHasNoDenials(source_, described_));
   if (!arguments_.exported.location.empty()) {
     ASSIGN_OR_RETURN(export_, ExportLoad::Open(arguments_.exported, arguments_.from, described_));
     RETURN_IF_ERROR(export_->CheckUnfiltered(source_, arguments_.verifies));

@@ -30,6 +30,7 @@ struct CopyArguments {
   uint32_t idle_seconds = 0;
   bool verifies = false;
   std::string state;
+  bool drops_denials = false;
   // Only within the cluster.
   std::string key;
   std::string sort;
