@@ -85,7 +85,7 @@ OWN_WRITERS = {
     "common/encryption/encrypted_file": "the same calls, with encryption",
     "common/encryption/open_directory.cc": "encrypts a tree in place, with one sync for each folder",
     "access/audit/file_series.cc": "appends to a log",
-    "ctl/repair/bulk_state.cc": "appends to a log",
+    "ctl/repair/save_file.cc": "appends to a log",
     "node/membership/kept_metadata.cc": "appends to a log",
     "replication/log/log.cc": "appends to a log",
     "replication/log/log_witness.cc": "overwrites one checksummed sector",

@@ -14,6 +14,7 @@
 #include "ctl/jobs/regions.h"
 #include "ctl/jobs/triggers.h"
 #include "ctl/redis/redis_commands.h"
+#include "ctl/repair/unfinished.h"
 
 namespace ringleader::ctl {
 namespace {
@@ -59,6 +60,7 @@ void AddCommands(CLI::App& app, Context& context) {
   AddItemCommands(app, context);
   AddSqlCommand(app, context);
   AddEmptyCommands(app, context);
+  AddBulkCommands(app, context);
   AddHistoryCommands(app, context);
   AddWatchCommand(app, context);
   AddStreamCommands(app, context);

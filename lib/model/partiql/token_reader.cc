@@ -31,7 +31,7 @@ bool TokenReader::SkipSpace() {
     if (absl::ascii_isspace(static_cast<unsigned char>(rest.front()))) {
       ++end_;
     } else if (absl::StartsWith(rest, "--")) {
-      end_ += std::min(rest.find('\n'), rest.size());
+      end_ += std::min(rest.find_first_of("\r\n"), rest.size());
     } else if (absl::StartsWith(rest, "/*")) {
       const size_t close = rest.find("*/", 2);
       if (close == absl::string_view::npos) return false;

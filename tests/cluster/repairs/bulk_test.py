@@ -3,10 +3,7 @@
 import json
 import os
 import pty
-import signal
-import time
 
-from cluster import await_true
 from repairing import RepairTest
 
 
@@ -35,6 +32,19 @@ class SelectTest(RepairTest):
         script = f"SELECT *\nFROM {self.table}; -- one\n\n/* two */\nUPDATE {self.table}\nSET a = 1 WHERE id = 2;\n"
         self.assertIn("condition failed: line 5: ", self.refused("sql", stdin=script))
 
+    def test_a_script_may_have_byte_order_marks_and_any_line_ends(self):
+        self.create([{"id": 1, "n": 0}, {"id": 2, "n": 0}])
+        script = f"-- It's first.\nUPDATE {self.table}\nSET n = n + 1 WHERE id = 1; -- last\n"
+        scripts = ["\ufeff" + script.replace("\n", end) for end in ("\n", "\r\n", "\r")]
+        for text in (*scripts, scripts[2][1:], "".join(scripts)):
+            self.ok("sql", stdin=text)
+        self.ok("sql", "--many", f"\ufeffDELETE FROM {self.table} -- one\rWHERE id = 2", "--yes")
+        self.assertIn("line 5: ", self.refused("sql", stdin=f"\r\r\r\rSELECT FROM {self.table};"))
+        for encoding in ("utf-16", "latin-1"):
+            text = f"DELETE FROM {self.table} WHERE id = 1 /* */\n\xe9".encode(encoding).decode("latin-1")
+            self.assertIn("is not UTF-8", self.refused("sql", stdin=text, encoding="latin-1"))
+        self.assertEqual(self.items(), [{"id": 1, "n": 7}])
+
     def test_people_see_the_values_of_a_bucket_as_text_and_programs_as_binary(self):
         self.assertIn("was created", self.run_to(0, "kv", "put", self.table, "checkout", "BAD1")[1])
         self.ok("table", "update", self.table, "--stream", "new-image")
@@ -56,18 +66,6 @@ class SelectTest(RepairTest):
 class ManyTest(RepairTest):
     def increment(self, *options):
         return ("sql", "--many", f"UPDATE {self.table} SET n = n + 1", "--yes", *options)
-
-    def progress(self):
-        path = self.folder / f"{self.table}.bulk-state/progress"
-        return json.loads(path.read_text()) if path.exists() else {"changed": 0}
-
-    def stop_midway(self, number, *options):
-        before = self.progress()["changed"]
-        running = self.start(*self.increment("--rate", "20", *options))
-        await_true(60, lambda: self.progress()["changed"] > before, self.progress, every=0.02)
-        running.send_signal(number)
-        self.assertEqual(running.wait(60), -number)
-        return running.stderr.read()
 
     def test_nothing_changes_without_a_yes(self):
         items = [{"id": n, "n": n} for n in range(10)]
@@ -109,43 +107,6 @@ class ManyTest(RepairTest):
         self.assertRegex(self.refused(*self.increment()), r'(?s){"id":1}: .*2 items updated, 1 refused')
         self.assertEqual([item["n"] for item in self.items()], [1, "text", 1])
 
-    def test_it_continues_after_signals_and_changes_and_saves_each_item_once(self):
-        items = [{"id": n, "n": 0} for n in range(3000)]
-        self.create(items)
-        self.assertIn("Repeat the command to continue", self.stop_midway(signal.SIGINT, "--save", "old.json"))
-        self.assertIn("unfinished change `UPDATE", self.refused("table", "empty", self.table, "--yes"))
-        self.stop_midway(signal.SIGKILL)
-        self.assertIn("?", self.progress()["round"])
-        self.assertEqual(self.ok(*self.increment()), "3000 items updated\n")
-        self.assertEqual({item["n"] for item in self.items()}, {1})
-        self.assertEqual(len((self.folder / "old.json").read_text().splitlines()), 3000)
-        self.ok("import", self.table, "old.json")
-        self.assertEqual(self.items(), items)
-
-    def test_two_commands_cannot_share_one_state(self):
-        self.create([{"id": n, "n": 0} for n in range(1000)])
-        self.start(*self.increment("--rate", "1"))
-        await_true(60, lambda: "round" in self.progress(), self.progress, every=0.02)
-        self.assertIn("another command", self.refused(*self.increment()))
-
-    def test_a_late_run_names_the_open_writes_of_a_stored_state_and_does_not_repeat_them(self):
-        self.create([{"id": n, "n": 0} for n in range(1000)])
-        self.stop_midway(signal.SIGINT)
-        state = self.folder / f"{self.table}.bulk-state"
-        identity = self.progress()["identity"]
-        self.ok("sql", "--many", f"UPDATE {self.table} SET n = 0", "--yes", "--state", "other")
-        (state / "keys").write_bytes(b"".join(b"\x0b\0\0\0\n\t\n\x02id\x12\x03\x12\x01" + digit for digit in (b"1",
-                                                                                                              b"2",
-                                                                                                              b"3")))
-        (state / "progress").write_text(json.dumps({
-            "version": 1, "statement": "", "identity": identity, "save_path": "", "round": "?n", "sender": "",
-            "matched": 3,
-            "saved_bytes": 0, "changed": 0, "skipped": 0, "failed": 0, "unknown": 0, "offset": 0, "session": 5,
-            "wave": 1,
-            "sent_s": int(time.time()) - 660}))
-        self.assertRegex(self.refused(*self.increment()), r'(?s){"id":1}: it may .*2 items updated, 1 with an unknown')
-        self.assertEqual([item["id"] for item in self.items() if item["n"]], [2, 3])
-
 
 class EmptyTest(RepairTest):
     def test_a_watch_sees_its_bucket_emptied_and_goes_on(self):
@@ -170,3 +131,22 @@ class EmptyTest(RepairTest):
         self.ok("table", "empty", self.table, "--yes")
         self.assertEqual(self.items(), [])
         self.assertEqual(self.ok("watch", self.table, "--from", "oldest", "--once").count("REMOVE"), 2)
+
+    def test_no_command_empties_a_protected_table(self):
+        self.create([{"id": n % 2, "at": n} for n in range(4)], "--protect", "--sort", "at:N")
+        for where in ("", 'WHERE "at" >= 0', "WHERE id IN [0, 1]", "WHERE 1 = 1"):
+            for option in ("--yes", "--dry-run"):
+                self.assertIn("--no-protect",
+                              self.refused("sql", "--many", f"DELETE FROM {self.table} {where}", option))
+        self.assertEqual(self.ok("sql", "--many", f"UPDATE {self.table} SET n = 1", "--yes"), "4 items updated\n")
+        for where, deleted in (("id = 0", 2), ('"at" > 1', 1)):
+            self.assertEqual(self.ok("sql", "--many", f"DELETE FROM {self.table} WHERE {where}", "--yes"),
+                             f"{deleted} items deleted\n")
+
+    def test_no_prefix_empties_a_protected_bucket(self):
+        for key in ("app/a/1", "app/b/1"):
+            self.ok("kv", "put", self.table, key, "x")
+        self.ok("table", "update", self.table, "--protect")
+        self.assertIn("--no-protect", self.refused("kv", "delete", self.table, "app/", "--prefix"))
+        self.ok("kv", "delete", self.table, "app/a/", "--prefix")
+        self.assertEqual(self.ok("kv", "list", self.table), "app/b/1\n")

@@ -1,7 +1,6 @@
 """The repair commands, imports and the stop check on three nodes, through splits, deaths and outages."""
 
 import concurrent.futures
-import json
 import signal
 import threading
 from collections import Counter
@@ -19,14 +18,12 @@ class FaultsTest(RepairTest):
         super().setUp()
         self.cluster.await_health(120)
 
-    def progress(self):
-        path = self.folder / f"{self.table}.bulk-state/progress"
-        return json.loads(path.read_text()) if path.exists() else {"changed": 0}
-
     def await_progress(self, running):
-        before = self.progress()["changed"]
-        await_true(120, lambda: self.progress()["changed"] > before or running.poll() is not None, self.progress,
-                   every=0.02)
+        def done():
+            return sum(int(row["done"]) for row in self.unfinished())
+
+        before = done()
+        await_true(120, lambda: done() > before or running.poll() is not None, self.unfinished)
         self.assertIsNone(running.poll())
 
     def add_tens(self, stop):

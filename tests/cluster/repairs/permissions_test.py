@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 from cluster import ROOT, await_true
-from secured import SecuredTest, allow, table_arn
+from secured import SecuredTest, allow, deny, policy, table_arn
 
 
 def manual(row):
@@ -38,16 +38,30 @@ class PermissionsTest(SecuredTest):
 
     def test_counts_and_bulk_changes(self):
         self.fill("bulk")
-        state = ("--yes", "--state", f"{self.cluster.directory}/state")
-        update = ("sql", "--many", "UPDATE bulk SET n = n + 1", *state, "--save", f"{self.cluster.directory}/old")
+        update = ("sql", "--many", "UPDATE bulk SET n = n + 1", "--yes")
+        saving = (*update, "--save", f"{self.cluster.directory}/old")
         reader = self.user("reader", "bulk", "dynamodb:Scan")
         self.assertEqual(self.rows(reader, "sql", "SELECT COUNT(*) FROM bulk"), [{"count": 1}])
-        self.assertRegex(self.ringctl(reader, *update).stderr, "UpdateItem.*Nothing was changed")
-        self.assertEqual(self.ok(self.user("fixer", "bulk", "dynamodb:Scan", "dynamodb:UpdateItem"), *update),
-                         "1 items updated\n")
-        self.assertEqual(self.ok(self.user("cleaner", "bulk", "dynamodb:Scan", "dynamodb:DeleteItem"), "table", "empty",
-                                 "bulk", *state),
-                         "1 items deleted\n")
+        fixer = self.user("fixer", "bulk", "dynamodb:Scan", "dynamodb:UpdateItem")
+        self.assertIn("Query on the table ringleader-bulk-changes", self.ringctl(fixer, *update).stderr)
+        migration = ("sql", "--many", "UPDATE bulk SET m = n WHERE m IS MISSING AND n <> 0", "--yes")
+        self.assertRegex(self.ringctl(reader, *migration).stderr, "UpdateItem.*Nothing was changed")
+        self.assertEqual(self.ok(fixer, *migration), "1 items updated\n")
+        records = table_arn("ringleader-bulk-changes")
+        first = self.create_user("first", allow(["dynamodb:Scan", "dynamodb:UpdateItem"], table_arn("bulk")),
+                                 allow(manual("The record") + manual("The first record"), records))
+        self.assertEqual(self.ok(first, *update), "1 items updated\n")
+        self.assertRegex(self.ringctl(first, *saving).stderr, "GetItem.*Nothing was changed")
+        own = {"ForAllValues:StringEquals": {"dynamodb:LeadingKeys": ["bulk"]}}
+        saver = self.create_user(
+            "saver", allow(["dynamodb:Scan", "dynamodb:UpdateItem", *manual("`--save`")], table_arn("bulk")),
+            allow(manual("The record"), records, Condition=own))
+        self.assertEqual(self.ok(saver, *saving), "1 items updated\n")
+        self.assertEqual(self.rows(self.create_user("lister", allow(manual("`bulk list`"), records)), "bulk", "list"),
+                         [[]])
+        self.assertEqual(self.rows(reader, "scan", "bulk"), [{"id": "a", "m": 1, "n": 3}])
+        cleaner = self.user("cleaner", "bulk", "dynamodb:Scan", "dynamodb:DeleteItem")
+        self.assertEqual(self.ok(cleaner, "table", "empty", "bulk", "--yes", "--state", "unused"), "1 items deleted\n")
 
     def test_the_history_of_a_stream_names_its_callers(self):
         self.fill("audited", "--stream", "new-and-old-images")
@@ -88,3 +102,35 @@ class PermissionsTest(SecuredTest):
             allow(manual("A target with"), table_arn("rich-2")))
         self.assertEqual(self.ok(copier, "copy", "plain", "plain-2", "--key", "n:N"), "1 items copied\n")
         self.assertEqual(self.ok(copier, "copy", "rich", "rich-2"), "1 items copied\n")
+
+    def guard(self, table, resource):
+        self.fill(table)
+        statement = deny("dynamodb:GetItem", table_arn(resource), Principal={"AWS": "*"})
+        self.call(self.root, "PutResourcePolicy", ResourceArn=table_arn(table), Policy=policy(statement))
+
+    def test_a_copy_keeps_the_denials_of_its_source(self):
+        self.guard("secret", "secret")
+        reader = self.create_user("curious", allow("dynamodb:GetItem"))
+        copying = manual("`copy`, on the source") + manual("`copy`, on the target")
+        blind = self.create_user("blind", allow(copying))
+        self.assertIn("GetResourcePolicy", self.ringctl(blind, "copy", "secret", "secret-2").stderr)
+        keeper = self.create_user("keeper", allow(copying + manual("A source with") + manual("A target that gets")))
+        self.ok(keeper, "copy", "secret", "secret-2")
+        self.assertIn("permission denied", self.ringctl(reader, "get", "secret-2", '{"id": "a"}').stderr)
+        self.ok(self.root, "table", "empty", "secret-2", "--yes")
+        self.ok(keeper, "copy", "secret", "secret-2")
+        self.ok(self.root, "table", "create", "open", "--key", "id:S")
+        self.assertIn("lacks a Deny", self.ringctl(self.root, "copy", "secret", "open").stderr)
+        self.ok(blind, "copy", "secret", "open", "--drop-denials")
+        self.assertEqual(self.rows(reader, "get", "open", '{"id": "a"}'), [{"id": "a", "n": 1}])
+
+    def test_a_copy_that_would_lose_a_denial_is_refused(self):
+        self.guard("pattern", "pat*")
+        self.assertIn("would not include other", self.ringctl(self.root, "copy", "pattern", "other").stderr)
+        self.ok(self.root, "copy", "pattern", "patched")
+        self.fill("tagged")
+        self.call(self.root, "TagResource", ResourceArn=table_arn("tagged"), Tags=[{"Key": "level", "Value": "top"}])
+        copier = self.create_user("untagged", allow(manual("`copy`, on the source") + manual("`copy`, on the target")))
+        self.assertIn("ListTagsOfResource", self.ringctl(copier, "copy", "tagged", "other").stderr)
+        self.ok(self.root, "table", "create", "other", "--key", "id:S")
+        self.assertIn("tag level=top", self.ringctl(self.root, "copy", "tagged", "other").stderr)

@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-from cluster import BIN, Cluster, SharedCluster, free_port
+from cluster import BIN, Cluster, SharedCluster, await_true, free_port
 
 ENDPOINT = f"127.0.0.1:{free_port()}"
 
@@ -35,8 +35,9 @@ class RepairTest(unittest.TestCase):
     def start(self, *words: str, environment: dict[str, str] | None = None, **more: Any) -> "subprocess.Popen[str]":
         streams: dict[str, Any] = {name: subprocess.PIPE for name in ("stdin", "stdout", "stderr")}
         process = subprocess.Popen(
-            [f"{BIN}/ringctl", "--coordinators", self.cluster.coordinators, *words], cwd=self.folder, text=True,
-            env={**os.environ, **self.cluster.client_environment(), **(environment or {})}, **{**streams, **more})
+            [f"{BIN}/ringctl", "--coordinators", self.cluster.coordinators, *words], text=True,
+            env={**os.environ, **self.cluster.client_environment(), **(environment or {})},
+            cwd=more.pop("cwd", self.folder), **{**streams, **more})
         self.addCleanup(process.__exit__, None, None, None)
         self.addCleanup(process.kill)
         return process
@@ -64,3 +65,23 @@ class RepairTest(unittest.TestCase):
 
     def items(self, table: str = "") -> list[Any]:
         return sorted(self.rows("scan", table or self.table), key=lambda item: (item.get("id"), json.dumps(item)))
+
+    def unfinished(self) -> list[dict[str, str]]:
+        """Returns the table's unfinished bulk changes."""
+        return [row for row in self.rows("bulk", "list")[0] if row["table"] == self.table]
+
+    def start_changing(self, *words: str, **more: Any) -> "subprocess.Popen[str]":
+        """Starts a slow bulk change, and returns once it has changed an item."""
+        before = self.items()
+        running = self.start(*words, "--yes", "--rate", "20", **more)
+        await_true(120, lambda: self.items() != before or running.poll() is not None, lambda: "nothing has changed")
+        self.assertIsNone(running.poll())
+        return running
+
+    def stop_midway(self, number: int, *words: str, **more: Any) -> str:
+        """Ends a bulk change with this signal, and returns its standard error."""
+        running = self.start_changing(*words, **more)
+        running.send_signal(number)
+        errors = running.communicate(timeout=60)[1]
+        self.assertEqual(running.returncode, -number)
+        return errors

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "client/key_value/key_value_runtime.h"
 
 namespace ringleader::ctl {
@@ -26,6 +27,13 @@ absl::StatusOr<coordinator::v1::Table> FindTable(client::Connection& connection,
   if (found.ok()) return found->table();
   if (KindOf(found.status()) != ErrorKind::kNotFound) return found.status();
   return MakeError(ErrorKind::kTableNotFound, found.status().message());
+}
+
+absl::Status ProtectedFromEmptying(const std::string& table) {
+  return MakeError(
+      ErrorKind::kValidation,
+      absl::StrCat("table ", table, " is protected from deletion, and this would ",
+                   "empty it; run `ringctl table update ", table, " --no-protect` first"));
 }
 
 int64_t ClusterMicros(client::Connection& connection) {

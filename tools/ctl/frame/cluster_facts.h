@@ -15,6 +15,9 @@ absl::StatusOr<coordinator::v1::Table> FindTable(client::Connection& connection,
                                                  const std::string& name,
                                                  const std::string& index = "");
 
+// Returns the error for a command that would empty a table with deletion protection.
+absl::Status ProtectedFromEmptying(const std::string& table);
+
 // Returns the cluster's time of day in microseconds since 1970, whatever this machine's clock says.
 // The connection must have a map.
 int64_t ClusterMicros(client::Connection& connection);

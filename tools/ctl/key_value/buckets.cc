@@ -10,6 +10,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "ctl/frame/cluster_facts.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/hints.h"
 #include "ctl/frame/interruption.h"
@@ -95,6 +96,21 @@ absl::Status GetKey(Context& context, const BucketHandle& bucket,
   if (entry.has_value()) return PrintNow(entry->value + (isatty(STDOUT_FILENO) != 0 ? "\n" : ""));
   std::cerr << "ringctl: bucket " << bucket.name() << " has no key " << arguments.key << "\n";
   return absl::OkStatus();
+}
+
+// A caller that may list only some keys cannot know of the others, and is not stopped.
+absl::Status CheckLeavesKeys(client::Connection& connection, const BucketHandle& bucket,
+                             const std::string& prefix) {
+  ASSIGN_OR_RETURN(const coordinator::v1::Table table, FindTable(connection, bucket.name()));
+  if (!table.deletion_protection() || prefix.empty()) return absl::OkStatus();
+  bool has_keys = false;
+  for (const absl::StatusOr<BucketKey>& each : bucket.List("")) {
+    if (KindOf(each.status()) == ErrorKind::kPermissionDenied) return absl::OkStatus();
+    RETURN_IF_ERROR(each.status());
+    if (!each->key.starts_with(prefix)) return absl::OkStatus();
+    has_keys = true;
+  }
+  return has_keys ? ProtectedFromEmptying(bucket.name()) : absl::OkStatus();
 }
 
 absl::Status DeleteKey(Context& context, const BucketHandle& bucket,
@@ -242,6 +258,8 @@ CLI::App* BucketCommands::Add(const char* name, decltype(&PutKey) run, const cha
                                : connection->OpenExistingBucket(arguments->bucket));
       if (creates && is_new && run != &CreateBucket)
         context.Warn(absl::StrCat("the bucket ", bucket.name(), " did not exist, and was created"));
+      if (run == &DeleteKey && arguments->is_prefix)
+        RETURN_IF_ERROR(CheckLeavesKeys(*connection, bucket, arguments->key));
       if (run == &WatchKey || run == &KeepKey) interruption.emplace();
       return run(context, bucket, *arguments);
     };

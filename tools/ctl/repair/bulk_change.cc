@@ -3,22 +3,26 @@
 #include <cstdio>
 #include <filesystem>
 #include <iostream>
+#include <memory>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/protocol/table_description.h"
 #include "common/base/status.h"
+#include "common/crypto/digest.h"
 #include "ctl/frame/bucket_text.h"
 #include "ctl/frame/cluster_facts.h"
 #include "ctl/frame/interruption.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
-#include "ctl/frame/progress_bar.h"
 #include "ctl/repair/bulk_writer.h"
-#include "ctl/repair/plan_reader.h"
+#include "ctl/repair/matches.h"
+#include "ctl/repair/statement_text.h"
 #include "ctl/transfer/import_files.h"
-#include "ctl/transfer/patience.h"
 #include "dynamodb/statement_page.h"
 #include "model/item_codec.h"
 #include "model/json/writer.h"
@@ -29,8 +33,9 @@ namespace {
 using model::partiql::Plan;
 using model::partiql::Statement;
 
-constexpr size_t kShownItemsMax = 5;
 constexpr size_t kShownItemBytesMax = 300;
+constexpr size_t kRecordedStatementBytesMax = 2000;
+constexpr size_t kChangeIdDigits = 12;
 
 absl::Status CheckBulkStatement(const Statement& statement, const KeySchema& key) {
   const auto refuse = [](absl::string_view cause) {
@@ -53,12 +58,11 @@ absl::Status CheckBulkStatement(const Statement& statement, const KeySchema& key
 
 // Returns the write without its key. An item that was deleted meanwhile must not come back.
 absl::StatusOr<data::v1::Request> BulkWriteOf(const Statement& statement,
-                                              const model::TableSchema& schema, bool saves) {
+                                              const model::TableSchema& schema) {
   Plan plan;
   plan.operation = statement.kind == Statement::Kind::kUpdate ? Plan::Operation::kUpdate
                                                               : Plan::Operation::kDelete;
   plan.keys.emplace_back();
-  if (saves) plan.returning = model::partiql::Returning::kAllOld;
   model::partiql::ExpressionWriter writer(plan.expressions);
   ASSIGN_OR_RETURN(const std::string where,
                    writer.Condition(model::partiql::ConjunctionOf(statement)));
@@ -72,107 +76,103 @@ absl::StatusOr<data::v1::Request> BulkWriteOf(const Statement& statement,
   return write;
 }
 
-// The errors of files have no ErrorKind.
-absl::Status AsStateError(const absl::Status& status) {
-  if (KindOf(status) != ErrorKind::kInternal) return status;
-  return MakeError(
-      ErrorKind::kValidation,
-      absl::StrCat(status.message(), ". Nothing was changed; --state names the folder ",
-                   "for the progress, and --save the file for the old items"));
+std::string DigestText(const std::string& text) {
+  return absl::BytesToHexString(crypto::Sha256(text));
+}
+
+// A retry may have other parameters, such as the time of day. Updates that must not run twice
+// therefore share a record if they write the same attributes.
+std::string ChangeIdOf(const Statement& statement, bool keeps_list) {
+  std::set<std::string> written;
+  for (const auto& assignment : statement.assignments) written.insert(assignment.path.front().name);
+  for (const model::Path& path : statement.removals) written.insert(path.front().name);
+  return DigestText(keeps_list ? absl::StrJoin(written, ",") : StatementText(statement))
+      .substr(0, kChangeIdDigits);
+}
+
+BulkProgress NewProgress(client::Connection& connection, const BulkArguments& arguments,
+                         const BulkCondition& condition, const model::TableSchema& schema) {
+  BulkProgress progress;
+  const std::string text = StatementText(condition.statement());
+  progress.table = schema.name;
+  progress.change = ChangeIdOf(condition.statement(), !condition.EndsItsMatch());
+  progress.statement = model::Readable(text.substr(0, kRecordedStatementBytesMax));
+  connection.RunAndWait([&](client::RequestSender& router) {
+    progress.identity =
+        absl::StrCat(router.map().formation(), " ", schema.id, " ", DigestText(text));
+  });
+  std::error_code ignored;
+  if (!arguments.save.empty()) {
+    progress.save_path = model::Readable(
+        std::filesystem::absolute(arguments.save, ignored).lexically_normal().string());
+  }
+  progress.began_s = static_cast<uint64_t>(ClusterMicros(connection) / 1'000'000);
+  progress.session = Random(SystemEntropy()).Next() >> 12 | 1;
+  return progress;
 }
 
 // One run of the command.
 class BulkChange {
  public:
   BulkChange(const Context& context, client::Connection& connection, const BulkArguments& arguments,
-             const Statement& statement, model::TableSchema schema)
+             const BulkCondition& condition, const coordinator::v1::Table& table)
       : context_(context),
         connection_(connection),
         arguments_(arguments),
-        statement_(statement),
-        schema_(std::move(schema)),
-        is_update_(statement.kind == Statement::Kind::kUpdate),
-        state_(PosixFileSystem(),
-               arguments.state.empty() ? schema_.name + kBulkStateSuffix : arguments.state) {}
+        condition_(condition),
+        schema_(client::SchemaOf(table)),
+        is_update_(condition.statement().kind == Statement::Kind::kUpdate),
+        must_leave_items_(!is_update_ && table.deletion_protection()),
+        journal_(context, connection, NewProgress(connection, arguments, condition, schema_),
+                 /*keeps_list=*/!condition.EndsItsMatch()) {}
 
-  absl::Status Run(const std::string& text) {
-    RETURN_IF_ERROR(CheckBulkStatement(statement_, schema_.key));
-    RETURN_IF_ERROR(BulkWriteOf(statement_, schema_, /*saves=*/false).status());
-    if (arguments_.is_dry_run) return FindMatches();
-    BulkProgress wanted;
-    wanted.statement = text;
-    connection_.RunAndWait([&](client::RequestSender& router) {
-      wanted.identity =
-          absl::StrCat(router.map().formation(), " ", schema_.id, " ", statement_.checksum);
-    });
-    std::error_code ignored;
-    if (!arguments_.save.empty())
-      wanted.save_path = std::filesystem::absolute(arguments_.save, ignored).lexically_normal();
-    const absl::StatusOr<bool> resumes = state_.Resume();
-    RETURN_IF_ERROR(AsStateError(resumes.status()));
-    RETURN_IF_ERROR(*resumes ? Continue(wanted) : Begin(std::move(wanted)));
-    return progress_.matched == 0 ? Summarize() : Write();
+  absl::Status Run() {
+    const Statement& statement = condition_.statement();
+    RETURN_IF_ERROR(CheckBulkStatement(statement, schema_.key));
+    RETURN_IF_ERROR(BulkWriteOf(statement, schema_).status());
+    if (must_leave_items_ && !statement.where.has_value())
+      return ProtectedFromEmptying(schema_.name);
+    if (arguments_.is_dry_run) return ListKeys();
+    RETURN_IF_ERROR(CheckNoStateFolder());
+    RETURN_IF_ERROR(journal_.Open());
+    const bool saves = !arguments_.save.empty();
+    if (saves && !journal_.continues_file()) RETURN_IF_ERROR(SaveFile::CheckIsNew(arguments_.save));
+    if (!journal_.resumes()) RETURN_IF_ERROR(ListKeys());
+    if (progress_.matched == 0) return End();
+    RETURN_IF_ERROR(Confirm(progress_.matched - progress_.ended()));
+    if (saves) {
+      auto opened = SaveFile::Open(arguments_.save, journal_.continues_file());
+      if (!opened.ok()) return Adding(opened.status(), "Nothing was changed");
+      save_file_ = *std::move(opened);
+    }
+    return Write();
   }
 
  private:
-  absl::Status Continue(const BulkProgress& wanted) {
-    if (progress_.identity != wanted.identity) {
-      return MakeError(
-          ErrorKind::kConflict,
-          absl::StrCat("the folder ", state_.folder(), " belongs to the unfinished change `",
-                       progress_.statement,
-                       "`, with its parameters, table and cluster. Repeat that ",
-                       "command to finish it, delete the folder to abandon it, or name another ",
-                       "folder with --state"));
-    }
-    if (!wanted.save_path.empty() && wanted.save_path != progress_.save_path) {
-      return MakeError(
-          ErrorKind::kValidation,
-          "the unfinished change did not begin with this --save; leave the option out");
-    }
-    context_.Report("progress",
-                    absl::StrCat("continuing from ", state_.folder(), " after ", progress_.ended(),
-                                 " of ", progress_.matched, " items"));
-    return Confirm(progress_.matched - progress_.ended());
+  static absl::Status Adding(const absl::Status& status, absl::string_view sentence) {
+    return MakeError(KindOf(status), absl::StrCat(status.message(), ". ", sentence));
   }
 
-  absl::Status Begin(BulkProgress wanted) {
-    progress_ = std::move(wanted);
-    if (!progress_.save_path.empty() &&
-        PosixFileSystem().Exists(progress_.save_path).value_or(false)) {
-      return MakeError(
-          ErrorKind::kValidation,
-          arguments_.save + " exists, and may hold earlier items; --save needs a new file");
-    }
-    RETURN_IF_ERROR(FindMatches());
-    if (progress_.matched == 0) return absl::OkStatus();
-    RETURN_IF_ERROR(Confirm(progress_.matched));
-    progress_.session = Random(SystemEntropy()).Next() >> 12 | 1;
-    return AsStateError(state_.Create(keys_));
+  // The cluster does not know of a change that ringctl 0.13 has left unfinished.
+  absl::Status CheckNoStateFolder() const {
+    const std::string folder =
+        arguments_.state.empty() ? schema_.name + kBulkStateSuffix : arguments_.state;
+    if (!PosixFileSystem().Exists(JoinPath(folder, "progress")).value_or(false))
+      return absl::OkStatus();
+    return MakeError(ErrorKind::kConflict,
+                     absl::StrCat("the folder ", folder, " has an unfinished change of ringctl ",
+                                  "0.13; finish it with that release, or delete the folder"));
   }
 
-  // It reads whole items until it has enough to show.
-  absl::Status FindMatches() {
-    Statement select = SelectOfKeys(statement_, schema_.key);
-    ASSIGN_OR_RETURN(const Plan of_keys, model::partiql::PlanStatement(select, schema_));
-    select.columns.clear();
-    ASSIGN_OR_RETURN(const Plan of_items, model::partiql::PlanStatement(select, schema_));
-    ProgressBar bar(0, "items read");
-    PlanReader reader(connection_, of_keys, schema_.id, kOutageMax);
-    std::vector<Item> shown;
-    while (!reader.done()) {
-      ASSIGN_OR_RETURN(const std::vector<Item> rows,
-                       reader.Next(shown.size() < kShownItemsMax ? of_items : of_keys));
-      for (const Item& row : rows) {
-        if (shown.size() < kShownItemsMax) shown.push_back(row);
-        if (arguments_.is_dry_run) continue;
-        RETURN_IF_ERROR(keys_.Append(model::EncodeItem(schema_.CopyKey(schema_.KeyOf(row)))));
-      }
-      if (!reader.done()) bar.Show(reader.scanned(), reader.scanned() << 10);
+  absl::Status ListKeys() {
+    ASSIGN_OR_RETURN(const Matches matches, FindMatches(connection_, condition_, schema_,
+                                                        arguments_.is_dry_run ? nullptr : &keys_));
+    if (must_leave_items_ && matches.count > 0) {
+      ASSIGN_OR_RETURN(const bool empties, AreAllItems(connection_, matches, schema_));
+      if (empties) return ProtectedFromEmptying(schema_.name);
     }
-    bar.End();
-    progress_.matched = reader.rows();
-    ShowMatches(shown);
+    progress_.matched = matches.count;
+    ShowMatches(matches.examples);
     return absl::OkStatus();
   }
 
@@ -208,36 +208,63 @@ class BulkChange {
                      "nothing was changed, because the answer was not yes; --yes does not ask");
   }
 
+  // The tests of the types can make the leader's condition too long. The writer then judges the
+  // items, as it does when it reads them to save them.
+  absl::StatusOr<BulkWrite> PlanWrite() const {
+    BulkWrite write{.request = {}, .save_file = save_file_.get(), .rate = arguments_.rate};
+    Statement statement = condition_.Certain();
+    if (save_file_ != nullptr || !BulkWriteOf(statement, schema_).ok()) {
+      write.condition = &condition_;
+      statement.where.reset();
+    }
+    ASSIGN_OR_RETURN(write.request, BulkWriteOf(statement, schema_));
+    return write;
+  }
+
   // The destructor of Interruption ends the process, so its message is printed here.
   absl::Status Write() {
-    ASSIGN_OR_RETURN(data::v1::Request write,
-                     BulkWriteOf(statement_, schema_, !progress_.save_path.empty()));
+    ASSIGN_OR_RETURN(BulkWrite write, PlanWrite());
     const Interruption interruption;
-    absl::Status status =
-        BulkWriter(context_, connection_, state_, std::move(write), arguments_.rate).Run();
-    status.Update(state_.Save());
-    const bool is_open = progress_.round.find(kWriteOpen) != std::string::npos;
+    absl::Status status = journal_.Begin(keys_);
+    if (status.ok())
+      status = BulkWriter(context_, connection_, journal_, std::move(write)).Run(keys_);
     status.Update(Interruption::Check());
-    if (status.ok()) {
-      // Whoever has not seen the summary may repeat the command, which must then find the state.
-      status = Summarize();
-      static_cast<void>(std::fflush(stdout));
-      status.Update(state_.Remove());
-      return status;
+    const bool is_open = progress_.round.find(kWriteOpen) != std::string::npos;
+    const bool has_changed = progress_.changed + progress_.unknown > 0 || is_open;
+    const absl::Status recorded = journal_.Stop(/*is_void=*/!status.ok() && !has_changed);
+    CloseSaveFile(/*keeps_empty=*/status.ok());
+    status.Update(recorded);
+    if (status.ok()) return End();
+    if (!has_changed) return Adding(status, "Nothing was changed");
+    std::string advice = absl::StrCat("The change has stopped after ", progress_.ended(), " of ",
+                                      progress_.matched, " items");
+    if (KindOf(status) != ErrorKind::kConflict && KindOf(recorded) != ErrorKind::kConflict) {
+      const bool is_urgent = journal_.keeps_list() && (is_open || !recorded.ok());
+      absl::StrAppend(
+          &advice, ". Repeat the command",
+          is_urgent ? absl::StrCat(" within ", kOpenWriteLifetime.count(), " minutes") : "",
+          " to continue");
     }
-    if (progress_.changed + progress_.unknown == 0 && !is_open) {
-      RETURN_IF_ERROR(state_.Remove());
-      if (!progress_.save_path.empty())
-        PosixFileSystem().RemoveFile(progress_.save_path).IgnoreError();
-      return MakeError(KindOf(status), absl::StrCat(status.message(), ". Nothing was changed"));
-    }
-    const std::string advice = absl::StrCat(
-        "The change has stopped after ", progress_.ended(), " of ", progress_.matched,
-        " items. Repeat the command",
-        is_open ? absl::StrCat(" within ", kOpenWriteLifetime.count(), " minutes") : "",
-        " to continue from ", state_.folder());
     if (!Interruption::Check().ok()) context_.Report("interrupted", advice);
-    return MakeError(KindOf(status), absl::StrCat(status.message(), ". ", advice));
+    return Adding(status, advice);
+  }
+
+  void CloseSaveFile(bool keeps_empty) {
+    if (save_file_ == nullptr) return;
+    if (keeps_empty) save_file_->Keep();
+    if (const absl::Status tidied = save_file_->Finish(); !tidied.ok()) {
+      context_.Warn(absl::StrCat(arguments_.save,
+                                 " also has some items that were not changed: ", tidied.message()));
+    }
+    save_file_.reset();
+  }
+
+  // Whoever has not seen the summary may repeat the command, which must then find the record.
+  absl::Status End() {
+    absl::Status status = Summarize();
+    static_cast<void>(std::fflush(stdout));
+    status.Update(journal_.End());
+    return status;
   }
 
   absl::Status Summarize() const {
@@ -264,12 +291,14 @@ class BulkChange {
   const Context& context_;
   client::Connection& connection_;
   const BulkArguments& arguments_;
-  const Statement& statement_;
+  const BulkCondition& condition_;
   const model::TableSchema schema_;
   const bool is_update_;
-  BulkState state_;
-  BulkProgress& progress_ = state_.progress();
-  records::ScratchFile keys_;  // until the user has agreed, so that a refusal leaves no file
+  const bool must_leave_items_;
+  BulkJournal journal_;
+  BulkProgress& progress_ = journal_.progress();
+  std::unique_ptr<SaveFile> save_file_;
+  records::ScratchFile keys_;
 };
 
 }  // namespace
@@ -282,8 +311,8 @@ void AddBulkOptions(CLI::App& command, BulkArguments& arguments, CLI::Option* ne
         command.add_option("--save", arguments.save,
                            "Save the old items in this new file, which `ringctl import` loads"),
         command.add_option("--state", arguments.state,
-                           "The folder from which an interrupted change continues; by default "
-                           "TABLE.bulk-state"),
+                           "Refuse to run if ringctl 0.13 has left a change unfinished in this "
+                           "folder; by default TABLE.bulk-state"),
         command.add_option("--rate", arguments.rate, "Change at most this many items per second")
             ->check(CLI::Range(1, 10'000'000))}) {
     if (needed != nullptr) option->needs(needed);
@@ -291,10 +320,10 @@ void AddBulkOptions(CLI::App& command, BulkArguments& arguments, CLI::Option* ne
 }
 
 absl::Status RunBulkChange(const Context& context, client::Connection& connection,
-                           const BulkArguments& arguments, const Statement& statement,
-                           const std::string& text) {
+                           const BulkArguments& arguments, const Statement& statement) {
   ASSIGN_OR_RETURN(const coordinator::v1::Table table, FindTable(connection, statement.table));
-  return BulkChange(context, connection, arguments, statement, client::SchemaOf(table)).Run(text);
+  ASSIGN_OR_RETURN(const BulkCondition condition, BulkCondition::Of(statement));
+  return BulkChange(context, connection, arguments, condition, table).Run();
 }
 
 }  // namespace ringleader::ctl

@@ -16,18 +16,17 @@ struct BulkArguments {
   bool is_dry_run = false;
   bool is_confirmed = false;
   std::string save;
-  std::string state;
+  std::string state;  // the folder of ringctl 0.13
   uint32_t rate = 0;
 };
 
 // Each option needs `needed`, unless that is null. `arguments` must outlive the parsing.
 void AddBulkOptions(CLI::App& command, BulkArguments& arguments, CLI::Option* needed);
 
-// `text` names the statement in messages. It succeeds only if every matching item was changed or no
-// longer matched.
+// Succeeds only if every matching item was changed or no longer matched.
 absl::Status RunBulkChange(const Context& context, client::Connection& connection,
                            const BulkArguments& arguments,
-                           const model::partiql::Statement& statement, const std::string& text);
+                           const model::partiql::Statement& statement);
 
 }  // namespace ringleader::ctl
 

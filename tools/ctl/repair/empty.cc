@@ -1,9 +1,7 @@
 // ringctl table empty and ringctl kv empty.
 #include <memory>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "ctl/frame/cluster_facts.h"
 #include "ctl/repair/bulk_change.h"
 #include "ringleader/bucket.h"
 
@@ -18,16 +16,10 @@ struct EmptyArguments {
 absl::Status RunEmpty(const Context& context, const EmptyArguments& arguments, bool is_bucket) {
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   if (is_bucket) RETURN_IF_ERROR(connection->OpenExistingBucket(arguments.name).status());
-  ASSIGN_OR_RETURN(const coordinator::v1::Table table, FindTable(*connection, arguments.name));
-  if (table.deletion_protection()) {
-    return MakeError(ErrorKind::kValidation,
-                     absl::StrCat("table ", table.name(), " is protected from deletion; run ",
-                                  "`ringctl table update ", table.name(), " --no-protect` first"));
-  }
-  const std::string text = absl::StrCat("DELETE FROM \"", table.name(), "\"");
-  ASSIGN_OR_RETURN(const model::partiql::Statement statement,
-                   model::partiql::ParseStatement(text, {}));
-  return RunBulkChange(context, *connection, arguments.bulk, statement, text);
+  model::partiql::Statement statement;
+  statement.kind = model::partiql::Statement::Kind::kDelete;
+  statement.table = arguments.name;
+  return RunBulkChange(context, *connection, arguments.bulk, statement);
 }
 
 }  // namespace

@@ -5,7 +5,6 @@
 
 #include "client/calls/errors.h"
 #include "common/base/status.h"
-#include "ctl/frame/progress_bar.h"
 #include "ctl/transfer/patience.h"
 #include "dynamodb/statement_page.h"
 
@@ -63,36 +62,6 @@ absl::StatusOr<std::vector<Item>> PlanReader::Next(const model::partiql::Plan& p
   std::vector<Item> rows;
   RETURN_IF_ERROR(Insist([&] { return ReadPages(plan, counts_only, waiting, rows); }, patience_));
   return rows;
-}
-
-model::partiql::Statement SelectOfKeys(const model::partiql::Statement& statement,
-                                       const KeySchema& key) {
-  model::partiql::Statement select;
-  select.table = statement.table;
-  select.index = statement.index;
-  select.where = statement.where;
-  select.columns.push_back({{.name = key.partition.name}});
-  if (key.sort.has_value()) select.columns.push_back({{.name = key.sort->name}});
-  return select;
-}
-
-// Only the scan of a table has all its conditions in its filter.
-absl::StatusOr<uint64_t> CountRows(client::Connection& connection,
-                                   const model::partiql::Statement& select,
-                                   const model::TableSchema& schema) {
-  ASSIGN_OR_RETURN(model::partiql::Plan plan, model::partiql::PlanStatement(select, schema));
-  const bool counts_only =
-      plan.operation == model::partiql::Plan::Operation::kScan && select.index.empty();
-  if (!counts_only) {
-    ASSIGN_OR_RETURN(plan, model::partiql::PlanStatement(SelectOfKeys(select, schema.key), schema));
-  }
-  ProgressBar bar(0, "items read");
-  PlanReader reader(connection, plan, schema.id, /*patience=*/Duration(0));
-  while (!reader.done()) {
-    RETURN_IF_ERROR(reader.Next(plan, counts_only).status());
-    if (!reader.done()) bar.Show(reader.scanned(), reader.scanned() << 10);
-  }
-  return reader.rows();
 }
 
 }  // namespace ringleader::ctl

@@ -50,15 +50,6 @@ class PlanReader {
   uint64_t scanned_ = 0;
 };
 
-// Returns a SELECT of the key attributes of the items that `statement` matches.
-model::partiql::Statement SelectOfKeys(const model::partiql::Statement& statement,
-                                       const KeySchema& key);
-
-// Returns the number of rows of a `SELECT *`.
-absl::StatusOr<uint64_t> CountRows(client::Connection& connection,
-                                   const model::partiql::Statement& select,
-                                   const model::TableSchema& schema);
-
 }  // namespace ringleader::ctl
 
 #endif  // RINGLEADER_CTL_REPAIR_PLAN_READER_H_

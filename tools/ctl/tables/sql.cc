@@ -13,16 +13,19 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/key_value/bucket_format.h"
+#include "common/env/text_file.h"
 #include "ctl/frame/bucket_text.h"
 #include "ctl/frame/cluster_facts.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
 #include "ctl/repair/bulk_change.h"
-#include "ctl/repair/plan_reader.h"
+#include "ctl/repair/matches.h"
 #include "ctl/tables/row_text.h"
 #include "ctl/tables/sql_statement.h"
+#include "ctl/transfer/import_files.h"
 #include "dynamodb/statement_page.h"
+#include "jobs/formats/text_input.h"
 #include "model/json.h"
 #include "model/partiql/token_reader.h"
 
@@ -86,8 +89,7 @@ class SqlSession {
     const model::TableSchema schema = client::SchemaOf(table);
     WarnOfTextComparison(statement, schema);
     if (arguments_.changes_many)
-      return RunBulkChange(context_, connection_, arguments_.bulk, statement,
-                           *arguments_.statement);
+      return RunBulkChange(context_, connection_, arguments_.bulk, statement);
     ASSIGN_OR_RETURN(const partiql::Plan plan, PlanWithHint(statement, schema));
     ASSIGN_OR_RETURN(const uint64_t rows,
                      sql.counts ? PrintCount(sql, schema) : PrintPages(sql, plan, schema));
@@ -169,16 +171,28 @@ class SqlSession {
   const bool is_json_;
 };
 
-// Appends a line of standard input to `pending`, or stops at kPendingBytesMax. Returns false at the
-// end of the input.
-bool ReadSqlLine(std::string& pending) {
-  while (pending.size() < kPendingBytesMax) {
-    const int c = std::getchar();
-    if (c == EOF) return false;
-    pending.push_back(static_cast<char>(c));
-    if (c == '\n') break;
+// Appends a line to `pending`, or stops at kPendingBytesMax. Returns false at the end of the input.
+absl::StatusOr<bool> ReadSqlLine(records::TextInput& input, std::string& pending) {
+  const size_t room = kPendingBytesMax - pending.size();
+  const size_t end = input.FindLineEnd(0, room);
+  const absl::string_view line = input.text().substr(0, std::min(end + 1, room));
+  const bool has_more = line.size() > end || line.size() == room;
+  // The advice after the semicolon is that for an import.
+  if (const absl::string_view cause = input.status().message(); !has_more && !cause.empty()) {
+    return MakeError(ErrorKind::kValidation,
+                     absl::StrCat("standard input: ", cause.substr(0, cause.find(';'))));
   }
-  return true;
+  absl::StrAppend(&pending, line);
+  input.Skip(line.size());
+  return has_more;
+}
+
+// Scripts that were joined, or that a shell has put into the argument, keep their byte order marks.
+std::string WithoutLeadingMark(std::string text) {
+  const size_t mark = text.find(kUtf8Mark.data(), 0, kUtf8Mark.size());
+  if (mark != std::string::npos && partiql::IsBlank(text.substr(0, mark)))
+    text.erase(mark, kUtf8Mark.size());
+  return text;
 }
 
 absl::Status RunSqlText(SqlSession& session, absl::string_view text) {
@@ -198,12 +212,14 @@ absl::Status NamingLine(const absl::Status& status, size_t line, absl::string_vi
 // A script ends at its first error. At a terminal, the error is printed and the prompt returns.
 absl::Status RunSqlInput(SqlSession& session) {
   const bool is_terminal = isatty(STDIN_FILENO) != 0;
-  if (is_terminal) std::cerr << "End each statement with a semicolon. Ctrl-D exits.\n";
+  if (is_terminal) std::cerr << "End each statement with a semicolon. Ctrl-D exits.\nsql> ";
+  uint64_t bytes_read = 0;
+  records::TextInput input(ReadFileBytes("-", &bytes_read), "UTF-8");
   std::string pending;
   size_t line = 1;  // on which `pending` begins
   for (bool has_more = true; has_more;) {
-    if (is_terminal) std::cerr << (pending.empty() ? "sql> " : "  -> ");
-    has_more = ReadSqlLine(pending);
+    ASSIGN_OR_RETURN(has_more, ReadSqlLine(input, pending));
+    pending = WithoutLeadingMark(std::move(pending));
     while (!pending.empty()) {
       const std::optional<size_t> length = partiql::FirstStatementLength(pending);
       if (!length.has_value() && pending.size() >= kPendingBytesMax) {
@@ -212,13 +228,14 @@ absl::Status RunSqlInput(SqlSession& session) {
       }
       if (!length.has_value() && has_more && !partiql::IsBlank(pending)) break;
       const std::string text = pending.substr(0, length.value_or(pending.size()));
-      pending.erase(0, text.size());
+      pending = WithoutLeadingMark(pending.substr(text.size()));
       const absl::Status status = AsValidation(RunSqlText(session, text));
       std::fflush(stdout);
       if (!is_terminal) RETURN_IF_ERROR(NamingLine(status, line, text));
       line += static_cast<size_t>(std::ranges::count(text, '\n'));
       if (!status.ok()) std::cerr << KindName(KindOf(status)) << ": " << status.message() << "\n";
     }
+    if (is_terminal && has_more) std::cerr << (pending.empty() ? "sql> " : "  -> ");
   }
   if (is_terminal) std::cerr << "\n";
   return absl::OkStatus();
@@ -228,7 +245,8 @@ absl::Status RunSql(const Context& context, const SqlArguments& arguments) {
   std::optional<SqlStatement> statement;
   if (arguments.statement.has_value()) {
     ASSIGN_OR_RETURN(auto parameters, ParseSqlParameters(arguments.parameters));
-    ASSIGN_OR_RETURN(statement, ParseSqlStatement(*arguments.statement, std::move(parameters)));
+    ASSIGN_OR_RETURN(statement, ParseSqlStatement(WithoutLeadingMark(*arguments.statement),
+                                                  std::move(parameters)));
   }
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   SqlSession session(context, arguments, *connection);
