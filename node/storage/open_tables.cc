@@ -16,11 +16,11 @@ constexpr uint64_t kTablesOfDatabaseMax = 50'000;
 // The cache rounds the capacity of each of its 16 shards up. A finer unit keeps the total exact.
 constexpr size_t kDescriptorCharge = 16;
 
-class TableFile : public leveldb::RandomAccessFile {
+class ReopeningFile : public leveldb::RandomAccessFile {
  public:
-  TableFile(leveldb::Cache& descriptors, FileSystem& files, std::string path, DiskReads* disk)
+  ReopeningFile(leveldb::Cache& descriptors, FileSystem& files, std::string path, DiskReads* disk)
       : descriptors_(descriptors), files_(files), path_(std::move(path)), disk_(disk) {}
-  ~TableFile() override { descriptors_.Erase(key()); }
+  ~ReopeningFile() override { descriptors_.Erase(key()); }
 
   // Returns the descriptor's entry, which the caller must release.
   absl::StatusOr<leveldb::Cache::Handle*> Acquire() const {
@@ -70,7 +70,7 @@ int OpenTables::TablesMax(size_t databases, uint64_t table_bytes) const {
 absl::StatusOr<std::unique_ptr<leveldb::RandomAccessFile>> OpenTables::Open(FileSystem& files,
                                                                             const std::string& path,
                                                                             DiskReads* disk) {
-  auto file = std::make_unique<TableFile>(*descriptors_, files, path, disk);
+  auto file = std::make_unique<ReopeningFile>(*descriptors_, files, path, disk);
   ASSIGN_OR_RETURN(leveldb::Cache::Handle* const entry, file->Acquire());
   descriptors_->Release(entry);
   return file;

@@ -161,6 +161,7 @@ class StoreModelTest : public testing::TestWithParam<uint64_t> {
       ++snapshots_;
     }
     CHECK_OK(RemoveRecursively(disk_, "/copy"));
+    CHECK_OK(disk_.SyncDirectory("/"));
   }
 
   void Crash() {
