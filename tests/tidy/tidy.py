@@ -110,7 +110,10 @@ OWN_SYMBOLS = {
     "gateway/redis/scripts/interpreter.cc": "declares the entry points of Lua's C modules",
     "gateway/redis/scripts/string_hash.cc": "keeps scripts from flooding Lua 5.1's table of strings",
 }
-WRAPPED_SYMBOLS = ["luaS_newlstr"]
+# The only functions that are replaced at link time. node/storage.md gives the gains of LevelDB's two.
+REPLACED_FUNCTIONS = re.compile(r"--wrap=(luaS_newlstr|_ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE)\b"
+                                r"|\b__wrap__ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE\b"
+                                r"|^namespace leveldb::crc32c \{$")
 UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b|\b[Ff]or now\b")
 LINE_LENGTH_MAX = 100
 FUNCTION_LENGTH_MAX = 70
@@ -237,7 +240,7 @@ def check_replaced_symbols(path: str, lines: list[str]) -> Iterator[tuple[int, s
     if path.startswith(("tests/", *OWN_SYMBOLS)):
         return
     for number, line in enumerate(lines, 1):
-        code = re.sub(rf"--wrap=({'|'.join(WRAPPED_SYMBOLS)})\b", "", line.split("//")[0])
+        code = REPLACED_FUNCTIONS.sub("", line.split("//")[0])
         match = REPLACES_SYMBOL.search(code)
         # A header may declare a library's class, so that it need not include the library.
         if match and not (path.endswith(".h") and match.group(0).startswith("namespace")):
