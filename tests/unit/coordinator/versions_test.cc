@@ -219,7 +219,7 @@ TEST(ClusterVersion, AnOlderClusterOpensOnlyWhenAllCoordinatorsAreNew) {
   world.versions.erase(1);
   Restart(world, 1);
   world.RunUntil([&] { return world.machine(1).failed; }, seconds(30));
-  EXPECT_THAT(std::string(world.machine(1).failure.message()), HasSubstr("--raise --to 12"));
+  EXPECT_THAT(std::string(world.machine(1).failure.message()), HasSubstr("--raise --to 13"));
 
   world.versions.clear();
   for (uint64_t number = 1; number <= 3; ++number) world.Kill(number);
