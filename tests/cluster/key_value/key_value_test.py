@@ -115,7 +115,8 @@ class CommandsTest(unittest.TestCase):
             self.ringctl("kv", "put", name, "brief", "2", "--ttl-s", "1")
             copy, file = f"{name}-copy", f"{self.cluster.directory}/{name}.jsonl"
             self.ringctl("export", name, file, "--dynamodb-json")
-            self.ringctl("import", copy, file, "--create", *keys)
+            self.ringctl("table", "create", copy, *keys)
+            self.ringctl("import", copy, file)
             await_true(WAIT_S, lambda: self.ringctl("kv", "entries", copy) == b"lasting\t1\n", lambda: "it stays")
             self.assertEqual(self.json("kv", "create", copy)["ordered"], bool(kind))
             self.assertNotIn(b"expires", self.ringctl("table", "describe", copy), "opening has changed the table")
