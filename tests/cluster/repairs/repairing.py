@@ -68,7 +68,7 @@ class RepairTest(unittest.TestCase):
 
     def unfinished(self) -> list[dict[str, str]]:
         """Returns the table's unfinished bulk changes."""
-        return [row for row in self.rows("bulk", "list")[0] if row["table"] == self.table]
+        return [row for row in json.loads(self.ok("--output", "json", "bulk", "list")) if row["table"] == self.table]
 
     def start_changing(self, *words: str, **more: Any) -> "subprocess.Popen[str]":
         """Starts a slow bulk change, and returns once it has changed an item."""

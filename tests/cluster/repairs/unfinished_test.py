@@ -3,6 +3,7 @@
 import base64
 import concurrent.futures
 import json
+import os
 import resource
 import signal
 import stat
@@ -10,7 +11,8 @@ import threading
 import time
 from typing import Any
 
-from cluster import Cluster, SharedCluster, await_true
+from cluster import Cluster, await_true
+from small_disk import SmallDisk
 from repairing import RepairTest
 
 RECORDS = "ringleader-bulk-changes"
@@ -210,15 +212,16 @@ class SaveTest(BulkTest):
 
 
 class FullDiskTest(BulkTest):
-    cluster = SharedCluster(lambda: Cluster(nodes=1, replicas=1, partitions=2))
-
     def test_a_table_is_emptied_although_no_record_can_be_written(self) -> None:
+        reserve = 96 << 20
+        self.cluster = Cluster(nodes=1, replicas=1, partitions=2,
+                               node_options=("--free-min-bytes", str(reserve), "--memtables-bytes", str(16 << 20)))
+        disk = self.cluster.beneath.enter_context(SmallDisk(f"{self.cluster.directory}/node-0", 240))
+        self.enterContext(self.cluster)
         self.create(counters(100))
         self.ok(*self.increment("--yes"))
-        self.cluster.terminate("node-0")
-        self.cluster.commands["node-0"] += ["--free-min-bytes", str(1 << 50)]
-        self.cluster.start("node-0")
-        put = ("--timeout-ms", "1000", "put", self.table, '{"id": 0}')
-        await_true(120, lambda: "disk" in self.start(*put).communicate()[1], lambda: "the disk takes writes")
+        with open(disk.filler, "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, disk.free_bytes() - reserve * 3 // 4)
+        await_true(120, lambda: "its disk is full" in self.cluster.output("health"), lambda: "the disk has room")
         output, errors = self.run_to(0, "--timeout-ms", "2000", "table", "empty", self.table, "--yes", "--save", "old")
         self.assertEqual((output, "without its record" in errors, self.items()), ("100 items deleted\n", True, []))

@@ -63,6 +63,8 @@ absl::StatusOr<TablePlan> PlanOfLocalCopy(const Context& context, const CopyArgu
   leave_out(source.schema().replication().id() != 0, "replicas in other regions");
   leave_out(client::SchemaOf(source).archive.enabled(),
             "point-in-time recovery; `ringctl backup continuous` turns it on");
+  // A coordinator adds it when it hides something, and any setting would need TagResource.
+  if (settings.throughput().ByteSizeLong() == 0) settings.clear_throughput();
   settings.clear_insights();
   settings.clear_stream_tags();
   settings.clear_restored();
