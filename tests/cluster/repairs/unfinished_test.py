@@ -222,6 +222,6 @@ class FullDiskTest(BulkTest):
         self.ok(*self.increment("--yes"))
         with open(disk.filler, "wb") as filler:
             os.posix_fallocate(filler.fileno(), 0, disk.free_bytes() - reserve * 3 // 4)
-        await_true(120, lambda: "its disk is full" in self.cluster.output("health"), lambda: "the disk has room")
+        await_true(120, lambda: "its disk is full" in self.start("health").communicate()[0], lambda: "it has room")
         output, errors = self.run_to(0, "--timeout-ms", "2000", "table", "empty", self.table, "--yes", "--save", "old")
         self.assertEqual((output, "without its record" in errors, self.items()), ("100 items deleted\n", True, []))

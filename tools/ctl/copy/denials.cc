@@ -131,17 +131,18 @@ absl::Status CheckHasDenials(const coordinator::v1::Table& target, const TableSe
 
 // Some emulators answer an operation that they lack with status 500, so an outage is not waited
 // out.
-absl::Status CheckHasNoDenials(CopySource& source, absl::string_view described) {
+absl::StatusOr<bool> CheckPolicyOfSource(CopySource& source, absl::string_view described,
+                                         bool drops_denials) {
   const std::string arn = JsonTextMember("ResourceArn", JsonTextAt(described, "TableArn"));
   absl::StatusOr<std::string> answer = source.Call("GetResourcePolicy", arn, Duration(0));
   if (IsRefusal(answer.status(), "ThrottlingException"))
     answer = source.Call("GetResourcePolicy", arn);
-  if (IsRefusal(answer.status(), "AccessDeniedException")) {
+  if (!drops_denials && IsRefusal(answer.status(), "AccessDeniedException")) {
     return LosesDenials(
         absl::StrCat("the source may have a resource policy, but ", answer.status().message()));
   }
   const std::string text = JsonTextAt(answer.value_or(""), "Policy");
-  if (text.empty() || DenialsIn(text).empty()) return absl::OkStatus();
+  if (text.empty() || drops_denials || DenialsIn(text).empty()) return !text.empty();
   return LosesDenials(absl::StrCat("the resource policy of ", source.table(),
                                    " has a Deny, and is ",
                                    "not copied. Create the target with a policy of its own first"));

@@ -21,9 +21,11 @@ absl::Status KeepDenials(const coordinator::v1::Table& source, const std::string
 absl::Status CheckHasDenials(const coordinator::v1::Table& target,
                              const dynamodb::v1::TableSettings& wanted, bool compares_tags);
 
-// Returns an error if a table at an endpoint has a Deny, or refuses to show its policy. The
-// principals of that policy are those of another account, so it cannot be copied.
-absl::Status CheckHasNoDenials(CopySource& source, absl::string_view described);
+// Returns whether a table at an endpoint has a policy, which is not copied because its principals
+// are those of another account. Unless the copy `drops_denials`, a Deny is an error, and so is a
+// refusal to show the policy.
+absl::StatusOr<bool> CheckPolicyOfSource(CopySource& source, absl::string_view described,
+                                         bool drops_denials);
 
 }  // namespace ringleader::ctl
 

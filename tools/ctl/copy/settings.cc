@@ -146,13 +146,6 @@ void WarnOfUncopied(CopySource& source, absl::string_view table, const std::stri
   if (!JsonListAt(table, "Replicas").empty()) warn("the replicas of a global table are not copied");
   if (!JsonAt(table, "SSEDescription").empty())
     warn("the source's KMS key is not used; a cluster with master keys encrypts all its tables");
-  const std::string arn = JsonTextMember("ResourceArn", JsonTextAt(table, "TableArn"));
-  if (!JsonAt(source.Call("GetResourcePolicy", arn, kWarningPatience).value_or(""), "Policy")
-           .empty()) {
-    warn(
-        "the source's resource policy is not copied, so its denials do not apply here; "
-        "`aws dynamodb put-resource-policy` sets one");
-  }
   const std::string kinesis =
       source.CallTable("DescribeKinesisStreamingDestination", "", kWarningPatience).value_or("");
   if (!JsonListAt(kinesis, "KinesisDataStreamDestinations").empty())

@@ -81,8 +81,14 @@ absl::Status TableCopy::CheckSource() {
   ASSIGN_OR_RETURN(const std::string description, source_.CallTable("DescribeTable"));
   described_ = std::string(JsonAt(description, "Table"));
   ASSIGN_OR_RETURN(plan_, PlanOfDescribed(described_));
-  if (!arguments_.drops_denials && !arguments_.only_verifies())
-    RETURN_IF_ERROR(CheckHasNoDenials(source_, described_));
+  if (!arguments_.only_verifies()) {
+    ASSIGN_OR_RETURN(const bool has_policy,
+                     CheckPolicyOfSource(source_, described_, arguments_.drops_denials));
+    if (has_policy)
+      Warn(
+          "the source's resource policy is not copied; `aws dynamodb put-resource-policy` sets "
+          "one");
+  }
   if (!arguments_.exported.location.empty()) {
     ASSIGN_OR_RETURN(export_, ExportLoad::Open(arguments_.exported, arguments_.from, described_));
     RETURN_IF_ERROR(export_->CheckUnfiltered(source_, arguments_.verifies));
