@@ -71,7 +71,8 @@ async::Task<absl::Status> KeepRemovedItems(jobs::Runtime& runtime, const v1::Tab
 std::string RemovedItemsWarning(const v1::Table& table) {
   const absl::string_view name = table.name();
   const size_t mark = name.rfind(kRemovedMark);
-  if (mark == absl::string_view::npos || name.size() - mark != kRemovedMark.size() + kRepairDigits ||
+  if (mark == absl::string_view::npos ||
+      name.size() - mark != kRemovedMark.size() + kRepairDigits ||
       table.state() == v1::TABLE_STATE_DELETING)
     return "";
   return absl::StrCat("The repair of table ", name.substr(0, mark),
