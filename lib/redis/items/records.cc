@@ -119,18 +119,21 @@ void DeferPageDeletes(std::vector<Record>& records) {
     return record.is_erased && record.queue.size() == kPageQueueBytes &&
            record.name.size() == kPageNameBytes;
   };
-  if (std::cmp_less_equal(std::ranges::count_if(records, is_dropped), kImmediatePageDeletesMax))
-    return;
+  size_t left = std::ranges::count_if(records, is_dropped);
+  if (left <= kImmediatePageDeletesMax) return;
   std::vector<Record> garbage;
-  for (const Record& page : records) {
-    if (!is_dropped(page)) continue;
+  for (Record& page : std::exchange(records, {})) {
+    // The deletes that stay show a node with a full disk that the commit frees space.
+    if (!is_dropped(page) || left-- <= kImmediatePageDeletesMax) {
+      records.push_back(std::move(page));
+      continue;
+    }
     if (garbage.empty() || SpaceOfOwner(garbage.back()) != SpaceOfPage(page) ||
         garbage.back().data.size() == kGarbagePagesMax * sizeof(uint64_t)) {
       garbage.push_back({page.database, kGarbageQueue, page.queue + page.name});
     }
     garbage.back().data += page.name.substr(sizeof(uint64_t));
   }
-  std::erase_if(records, is_dropped);
   records.insert(records.end(), garbage.begin(), garbage.end());
 }
 

@@ -75,20 +75,21 @@ class KeyValueScenes {
            absl::StrCat(scene, ": the turns in time were ", absl::StrJoin(*order, " ")));
   }
 
-  // The reader caches, and learns the cluster's time late. The servers' clocks drift apart.
+  // The reader caches, reaches the nodes directly, and learns the cluster's time late. The servers'
+  // clocks drift apart.
   void LateTime() {
-    constexpr int kReader = 1;
+    constexpr int kReader = 0;
     const Duration drift = simulation_.now() / 200 + milliseconds(100);
     for (const HostId host : world_.Hosts(MachineKind::kCoordinator))
       world_.network().SlowLink(host, kClientHosts + 1 + kReader, drift + seconds(1));
     simulation_.RunFor(seconds(20));
-    Expect(buckets_[0].Put("late/a", "", {.ttl = seconds(2)}).ok(), "a put has failed");
+    Expect(buckets_[1].Put("late/a", "", {.ttl = seconds(2)}).ok(), "a put has failed");
     const auto is_read = [this] {
       const bool is_listed = !buckets_[kReader].Entries("late/").value().values.empty();
       return buckets_[kReader].Get("late/a").value().has_value() || is_listed;
     };
     Expect(is_read(), "lifetimes: a value has ended early");
-    while (buckets_[0].Get("late/a").value().has_value() && is_read())
+    while (buckets_[1].Get("late/a").value().has_value() && is_read())
       simulation_.RunFor(milliseconds(50));
     simulation_.RunFor(drift);
     Expect(!is_read(), "lifetimes: a client with a slow link has read an expired value");

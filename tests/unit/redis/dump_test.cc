@@ -99,10 +99,11 @@ TEST(RedisFormat, TheRecordsOfVersion8HaveTheirGoldenBytes) {
   EXPECT_EQ(absl::BytesToHexString(staging.name + staging.data),
             "0100000002000000000000000000000000000003");
   std::vector<Record> records;
-  for (uint64_t id = 1; id <= 501; ++id)
+  for (uint64_t id = 1; id <= 501 + 64; ++id)
     records.emplace_back(PageRecord({{0, 1, 2}, id})).is_erased = true;
   DeferPageDeletes(records);
-  ASSERT_EQ(records.size(), 2);
+  ASSERT_EQ(records.size(), 64 + 2);
+  records.erase(records.begin(), records.begin() + 64);
   EXPECT_EQ(absl::BytesToHexString(records[1].name + records[1].data),
             "010000000200000000000000f501000000000000f501000000000000");
   EXPECT_EQ(PagesOfGarbage(records[0]).back().name, PageRecord({{0, 1, 2}, 500}).name);
