@@ -102,7 +102,7 @@ OWN_WRITERS = {
     "gateway/redis/scripts/script_pool.cc": "opens /dev/null",
 }
 # The ways to put our code in the place of a library's, in sources and in CMake's files.
-REPLACES_SYMBOL = re.compile(r'--(wrap|defsym)\b|\b__(wrap|real)_\w+|\bRTLD_NEXT\b|\bextern "C"|\b_*asm_*\s*\(\s*"'
+REPLACES_SYMBOL = re.compile(r'--(wrap|defsym)\b|\b__(wrap|real)_\w+|\bRTLD_NEXT\b|\bextern "C"|\b_*asm_*\s*\(\s*"\w+"'
                              r"|\bnamespace (leveldb|grpc|grpc_core|google|absl)\b[\w:]* \{$")
 # The files that may use them, and why. A library is otherwise used through its public interface.
 OWN_SYMBOLS = {

@@ -11,7 +11,7 @@ namespace ringleader {
 // Returns every other status unchanged. The code never changes.
 absl::Status ShortenCallError(absl::string_view address, const absl::Status& status);
 
-// Returns the error for a server that could not listen on `address`. `logged` is the system's error.
+// Returns the error for a server that could not listen on `address`. `logged` names the cause.
 absl::Status ListenError(absl::string_view address, absl::string_view logged);
 
 }  // namespace ringleader
