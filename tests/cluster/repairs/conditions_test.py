@@ -122,12 +122,36 @@ class ConditionsTest(RepairTest):
         self.create([{"id": n, "status": status} for n, status in enumerate(("active", "active", "closed"))])
         for where in ('status <> "active"', "status <> \u2018active\u2019", 'status NOT IN ["active"]'):
             self.assert_ambiguous(where, 0, 3, 1)
-        for where in ("Status <> 'active'", "NOT begins_with(Status, 'a')", "status <> 1", "Status IS NOT STRING"):
+        for where in ("state <> 'active'", "NOT begins_with(state, 'a')", "status <> 1", "state IS NOT STRING"):
             self.assert_ambiguous(where, 0, 3)
+        refusal = self.refused("sql", "--many", f"DELETE FROM {self.table} WHERE Status <> 'active'", "--yes")
+        self.assert_ambiguous(statements_in(refusal)[1][0].split(" WHERE ")[1], 1, 3)
         self.assertIn("names no attribute",
                       self.refused("sql", "--many", f"DELETE FROM {self.table} WHERE 'status' <> 'active'", "--yes"))
         self.assertEqual(self.ok("sql", "--many", f"DELETE FROM {self.table} WHERE status <> 'active'", "--yes"),
                          "1 items deleted\n")
+
+    def test_an_attribute_is_not_missing_through_its_spelling(self) -> None:
+        kept = {"user_id": 1, "info": {"tel": "1"}, "a.b": 1}
+        self.create([{"id": 0, **kept}, {"id": 1, **kept}, {"id": 2, "info": {}}])
+        for name in ("User_id", "userId", "\u201cuser_id\u201d", '"info.tel"', "Info.tel", "info.Tel", "a.b"):
+            self.assert_ambiguous(f"{name} IS MISSING", 1, 3)
+        self.assert_ambiguous("id = 0 AND (NOT userId IS NOT MISSING OR info.Tel IS MISSING)", 0, 1)
+        self.assertIn("is ambiguous", self.refused(
+            "sql", "--many", f"UPDATE {self.table} SET user_id = 0 WHERE userId IS MISSING", "--yes"))
+
+    def test_a_statement_may_mean_the_other_spelling(self) -> None:
+        self.create([{"id": 0, "Email": "a"}, {"id": 1, "email": "b"}, {"id": 2}])
+        for where, count in (("email IS MISSING AND Email = 'a'", 1), ("email IS MISSING OR id = 0", 2),
+                             ("_id IS MISSING", 3), ("phone IS MISSING", 3)):
+            self.assertEqual(self.rows("sql", f"SELECT COUNT(*) FROM {self.table} WHERE {where}"), [{"count": count}])
+        migration = f"UPDATE {self.table} SET email = if_not_exists(Email, '') WHERE email IS MISSING"
+        self.assertEqual(self.ok("sql", "--many", migration, "--yes"), "2 items updated\n")
+
+    def test_a_list_does_not_lack_a_number_that_is_written_as_text(self) -> None:
+        self.create([{"id": 0, "ids": [1, 2], "codes": ["7"]}, {"id": 1, "ids": [3], "codes": []}])
+        self.assert_ambiguous("NOT contains(ids, '1')", 1, 2)
+        self.assert_ambiguous("NOT contains(codes, 7)", 1, 2)
 
     def test_null_and_a_missing_attribute_must_be_told_apart(self) -> None:
         self.create([{"id": 0, "deleted_at": 5}, {"id": 1, "deleted_at": None}, {"id": 2}, {"id": 3}])

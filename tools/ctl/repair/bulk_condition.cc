@@ -33,6 +33,11 @@ std::optional<Term> AsComparisons(const Term& term) {
   return JunctionOf(is_in ? "OR" : "AND", std::move(comparisons));
 }
 
+void ReplacePath(Term& term, const model::Path& old, const model::Path& path) {
+  if (term.path == old) term.path = path;
+  for (Term& operand : term.operands) ReplacePath(operand, old, path);
+}
+
 }  // namespace
 
 absl::StatusOr<BulkCondition> BulkCondition::Of(Statement statement) {
@@ -85,6 +90,57 @@ Verdict BulkCondition::Evaluate(const Node& node, absl::FunctionRef<Verdict(size
 
 Verdict BulkCondition::Judge(const model::Item& item) const {
   return Evaluate(root_, [&](size_t i) { return predicates_[i].Judge(item); });
+}
+
+// Such a migration overwrites nothing, and may well copy one spelling to another.
+bool BulkCondition::FillsAbsence(const Predicate& predicate) const {
+  return predicate.tests_absence() &&
+         std::ranges::any_of(statement_.assignments, [&predicate](const auto& assignment) {
+           return std::ranges::count(predicate.Paths(), assignment.path) > 0;
+         });
+}
+
+bool BulkCondition::needs_whole_items() const {
+  return std::ranges::any_of(predicates_, [this](const Predicate& predicate) {
+    return predicate.tests_absence() && !FillsAbsence(predicate);
+  });
+}
+
+absl::Status BulkCondition::CheckSpelling(const model::Item& item, const model::Item& key) const {
+  std::map<size_t, Predicate> respelled;
+  for (size_t i = 0; i < predicates_.size(); ++i) {
+    if (FillsAbsence(predicates_[i])) continue;
+    const std::optional<Predicate> other = predicates_[i].Respelled(item);
+    if (!other.has_value()) continue;
+    const auto knows_it = [&other](const Predicate& each) { return each.HasSpellingOf(*other); };
+    if (std::ranges::none_of(predicates_, knows_it)) respelled.emplace(i, *other);
+  }
+  const auto meant = [&](size_t i) -> const Predicate& {
+    return respelled.contains(i) ? respelled.at(i) : predicates_[i];
+  };
+  if (respelled.empty() ||
+      Evaluate(root_, [&](size_t i) { return meant(i).Judge(item); }) == Verdict::kHolds)
+    return absl::OkStatus();
+  const auto as_written = [&](size_t i) {
+    const Term written = predicates_[i].Written();
+    return respelled.contains(i) ? JunctionOf("AND", {written, meant(i).EitherWay()}) : written;
+  };
+  const auto as_meant = [&](size_t i) {
+    Term term = meant(i).Written();
+    for (const auto& [place, other] : respelled)
+      ReplacePath(term, predicates_[place].Paths().front(), other.Paths().front());
+    return term;
+  };
+  const size_t first = respelled.begin()->first;
+  return MakeError(
+      ErrorKind::kValidation,
+      absl::StrCat(
+          "the condition is ambiguous, because ", TermText(predicates_[first].Written()),
+          " holds for ", ItemText(key, false), ", but ", TermText(meant(first).Written()),
+          " does not.", statement_.kind == Statement::Kind::kSelect ? "" : " Nothing was changed.",
+          "\nThis statement has that item's spelling:\n  ", StatementText(Rewritten(as_meant)),
+          "\nThis one keeps yours, and includes that item:\n  ",
+          StatementText(Rewritten(as_written))));
 }
 
 Term BulkCondition::TermOf(const Node& node, absl::FunctionRef<Term(size_t)> write) {

@@ -32,6 +32,12 @@ class BulkCondition {
   std::set<std::string> Attributes() const;
   Verdict Judge(const model::Item& item) const;
 
+  // Returns true if CheckSpelling needs whole items, and not just those attributes.
+  bool needs_whole_items() const;
+  // Takes an item that matches. Returns an error with the statement for each spelling, if the item
+  // matches only through a misspelling (Predicate::Respelled). `key` names it there.
+  absl::Status CheckSpelling(const model::Item& item, const model::Item& key) const;
+
   // These return the statement with a WHERE that DynamoDB finds true for the items that match, and
   // for those that match or are doubtful.
   Statement Certain() const;
@@ -67,6 +73,7 @@ class BulkCondition {
   static Term TermOf(const Node& node, absl::FunctionRef<Term(size_t)> write);
   Statement Rewritten(absl::FunctionRef<Term(size_t)> write) const;
   std::vector<Term> CausesOf(size_t predicate) const;
+  bool FillsAbsence(const Predicate& predicate) const;
 
   Statement statement_;
   Node root_{"AND"};

@@ -33,7 +33,8 @@ absl::StatusOr<Plan> PlanOfCandidates(const BulkCondition& condition,
   select.where = condition.Possible().where;
   std::set<std::string> names;
   if (condition.may_be_doubtful()) names = condition.Attributes();
-  if (wants_whole_items || (!select.index.empty() && !names.empty()))
+  if (wants_whole_items || condition.needs_whole_items() ||
+      (!select.index.empty() && !names.empty()))
     return model::partiql::PlanStatement(select, schema);
   names.insert(schema.key.partition.name);
   if (schema.key.sort.has_value()) names.insert(schema.key.sort->name);
@@ -58,6 +59,7 @@ absl::StatusOr<Matches> ListMatches(client::Connection& connection, BulkConditio
       const Verdict verdict = judges ? condition.Judge(row) : Verdict::kHolds;
       if (verdict == Verdict::kDoubtful) condition.NoteDoubt(row, key);
       if (verdict != Verdict::kHolds) continue;
+      RETURN_IF_ERROR(condition.CheckSpelling(row, key));
       ++matches.count;
       if (lacks_examples()) matches.examples.push_back(row);
       if (listing.keys != nullptr) RETURN_IF_ERROR(listing.keys->Append(model::EncodeItem(key)));
@@ -95,7 +97,7 @@ absl::StatusOr<uint64_t> CountRows(client::Connection& connection, const Stateme
   ASSIGN_OR_RETURN(const Plan plan, model::partiql::PlanStatement(select, schema));
   ASSIGN_OR_RETURN(BulkCondition condition, BulkCondition::Of(select));
   if (plan.operation == Plan::Operation::kScan && select.index.empty() &&
-      !condition.may_be_doubtful())
+      !condition.may_be_doubtful() && !condition.needs_whole_items())
     return CountOfScan(connection, plan, schema.id, UINT64_MAX);
   ASSIGN_OR_RETURN(const Matches matches, ListMatches(connection, condition, schema, {}));
   return matches.count;

@@ -1,5 +1,5 @@
 // Finds the items that the WHERE of a count or a bulk change matches. The functions block, and
-// return an error if the condition is doubtful for any item (bulk_condition.h).
+// return an error if the condition is doubtful or misspelled for any item (bulk_condition.h).
 #ifndef RINGLEADER_CTL_REPAIR_MATCHES_H_
 #define RINGLEADER_CTL_REPAIR_MATCHES_H_
 

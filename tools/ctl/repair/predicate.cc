@@ -4,7 +4,11 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "common/base/status.h"
 #include "ctl/repair/statement_text.h"
 #include "model/partiql/expression_writer.h"
@@ -63,6 +67,63 @@ AttributeType TypeOfOperand(const Term& operand, AttributeType type) {
 }
 
 bool IsNullValue(const Term* term) { return term->value == AttributeValue::Null(); }
+
+std::string WithoutCurlyQuotes(absl::string_view name) {
+  return absl::StrReplaceAll(name,
+                             {{"\u2018", ""}, {"\u2019", ""}, {"\u201c", ""}, {"\u201d", ""}});
+}
+
+// A leading underscore stays, because frameworks put their own `_id` beside an `id`.
+std::string FoldedName(absl::string_view name) {
+  std::string folded = absl::AsciiStrToLower(WithoutCurlyQuotes(name));
+  const bool is_private = folded.starts_with('_');
+  std::erase_if(folded, [](char c) { return c == '_' || c == '-' || c == ' '; });
+  return is_private ? "_" + folded : folded;
+}
+
+// Returns the path of an attribute of the item whose names fold to those of `path`.
+std::optional<Path> FindFolded(const model::Item& item, Path path) {
+  const model::AttributeMap* members = &item;
+  for (size_t i = 0; i < path.size(); ++i) {
+    std::string& name = path[i].name;
+    if (!path[i].is_index && members != nullptr && members->Find(name) == nullptr) {
+      const std::string folded = FoldedName(name);
+      for (const model::Attribute& member : *members) {
+        if (FoldedName(member.name) == folded) name = member.name;
+      }
+    }
+    const AttributeValue* const value = model::Resolve(item, PrefixOf(path, i + 1));
+    if (value == nullptr) return std::nullopt;
+    members = value->is_map() ? &value->map() : nullptr;
+  }
+  return path;
+}
+
+// It also tries "a.b" as the path a.b, and the reverse.
+std::optional<Path> FindSimilarPath(const model::Item& item, const Path& path) {
+  if (std::optional<Path> found = FindFolded(item, path)) return found;
+  if (std::ranges::any_of(path, &model::PathElement::is_index)) return std::nullopt;
+  const std::string joined = absl::StrJoin(
+      path, ".", [](std::string* text, const model::PathElement& each) { *text += each.name; });
+  if (!absl::StrContains(joined, '.')) return std::nullopt;
+  if (std::optional<Path> found = FindFolded(item, {{.name = joined}})) return found;
+  Path split;
+  for (const absl::string_view name : absl::StrSplit(joined, '.'))
+    split.push_back({.name = std::string(name)});
+  return FindFolded(item, std::move(split));
+}
+
+// Returns a number as text, or a text as a number.
+std::optional<AttributeValue> InOtherNotation(const AttributeValue& value) {
+  if (value.is_number()) {
+    std::string text;
+    value.number().AppendText(&text);
+    return AttributeValue::String(std::move(text));
+  }
+  if (!value.is_string()) return std::nullopt;
+  const absl::StatusOr<model::Decimal> number = model::Decimal::Parse(value.string());
+  return number.ok() ? std::optional(AttributeValue::Number(*number)) : std::nullopt;
+}
 
 }  // namespace
 
@@ -257,8 +318,7 @@ std::optional<Term> Predicate::Corrected(const model::Item& item) const {
   for (Term& operand : absl::MakeSpan(corrected.operands).subspan(1)) {
     std::string text;
     if (operand.path.size() == 1 && model::Resolve(item, operand.path) == nullptr) {
-      text = absl::StrReplaceAll(operand.path[0].name,
-                                 {{"\u2018", ""}, {"\u2019", ""}, {"\u201c", ""}, {"\u201d", ""}});
+      text = WithoutCurlyQuotes(operand.path[0].name);
     } else if (found->is_binary() && operand.value.has_value() && operand.value->is_string()) {
       text = operand.value->string();
     } else {
@@ -269,5 +329,34 @@ std::optional<Term> Predicate::Corrected(const model::Item& item) const {
   }
   return is_negated_ ? NegationOf(std::move(corrected)) : corrected;
 }
+
+std::optional<Predicate> Predicate::Respelled(const model::Item& item) const {
+  const Path& path = test_.operands[0].path;
+  if (path.empty() || !is_negated_ || !(tests_presence() || test_.operation == "contains") ||
+      Judge(item) != Verdict::kHolds)
+    return std::nullopt;
+  Term test;
+  if (tests_presence()) {
+    std::optional<Path> similar = FindSimilarPath(item, path);
+    if (!similar.has_value()) return std::nullopt;
+    test = IsMissing(*similar);
+  } else {
+    const AttributeValue* const list = model::Resolve(item, path);
+    const std::optional<AttributeValue>& value = test_.operands[1].value;
+    if (list == nullptr || !list->is_list() || !value.has_value()) return std::nullopt;
+    const std::optional<AttributeValue> other = InOtherNotation(*value);
+    if (!other.has_value() || std::ranges::count(list->list(), *other) == 0) return std::nullopt;
+    test = {.operation = "contains", .operands = {{.path = path}, {.value = other}}};
+  }
+  absl::StatusOr<Predicate> made = Of(std::move(test), /*is_negated=*/!tests_presence());
+  return made.ok() ? std::optional(*std::move(made)) : std::nullopt;
+}
+
+bool Predicate::HasSpellingOf(const Predicate& respelled) const {
+  if (!respelled.tests_presence()) return TermText(test_) == TermText(respelled.test_);
+  return std::ranges::count(Paths(), respelled.Paths().front()) > 0;
+}
+
+Term Predicate::EitherWay() const { return JunctionOf("OR", {test_, NegationOf(test_)}); }
 
 }  // namespace ringleader::ctl

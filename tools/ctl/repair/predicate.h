@@ -58,6 +58,17 @@ class Predicate {
   // in place of its text.
   std::optional<Term> Corrected(const model::Item& item) const;
 
+  // A predicate that is not doubtful can still hold through a misspelling: `Email IS MISSING` for
+  // an item with `email`, or `NOT contains(ids, '1')` for a list with the number 1.
+  bool tests_absence() const { return is_negated_ && tests_presence(); }
+  // Returns the predicate in the item's spelling, if that one fails for the item. The item must be
+  // whole if the predicate tests_absence.
+  std::optional<Predicate> Respelled(const model::Item& item) const;
+  // Returns true if it uses the spelling of a result of Respelled, whose author then knows of both.
+  bool HasSpellingOf(const Predicate& respelled) const;
+  // Returns a condition that has its spelling, and holds whether it holds or not.
+  Term EitherWay() const;
+
  private:
   Predicate(Term test, bool is_negated) : test_(std::move(test)), is_negated_(is_negated) {}
 
