@@ -124,6 +124,14 @@ class PermissionsTest(SecuredTest):
         self.ok(blind, "copy", "secret", "open", "--drop-denials")
         self.assertEqual(self.rows(reader, "get", "open", '{"id": "a"}'), [{"id": "a", "n": 1}])
 
+    def test_a_copy_of_a_table_that_denies_writes_names_the_way_out(self):
+        self.fill("frozen")
+        statement = deny("dynamodb:PutItem", table_arn("frozen"), Principal={"AWS": "*"})
+        self.call(self.root, "PutResourcePolicy", ResourceArn=table_arn("frozen"), Policy=policy(statement))
+        copier = self.create_user("thawer", allow(["dynamodb:*", "ringleader:*"]))
+        self.assertIn("add --drop-denials", self.ringctl(copier, "copy", "frozen", "frozen-2").stderr)
+        self.assertEqual(self.ok(copier, "copy", "frozen", "frozen-3", "--drop-denials"), "1 items copied\n")
+
     def test_a_copy_that_would_lose_a_denial_is_refused(self):
         self.guard("pattern", "pat*")
         self.assertIn("would not include other", self.ringctl(self.root, "copy", "pattern", "other").stderr)

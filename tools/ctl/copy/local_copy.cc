@@ -176,8 +176,13 @@ absl::Status LoadLocalCopy(const Context& context, const CopyArguments& argument
                             : absl::StrCat(target.written(), " items copied\n"));
     return status;
   }
-  const std::string outcome =
-      absl::StrCat("table ", table.name, " is incomplete; delete it before you copy again");
+  const bool may_deny_load =
+      KindOf(status) == ErrorKind::kPermissionDenied && !wanted.plan.settings.policies().empty();
+  const std::string outcome = absl::StrCat(
+      "table ", table.name, " is incomplete; delete it before you copy again",
+      may_deny_load ? ". It has the denials of the source, which also apply to the copying; if "
+                      "they are the cause, add --drop-denials"
+                    : "");
   if (!Interruption::Check().ok()) context.Warn(outcome);
   return MakeError(KindOf(status), absl::StrCat(status.message(), ". The ", outcome));
 }
