@@ -1,6 +1,7 @@
 #include "jobs/transfer/existing_tables.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -20,8 +21,8 @@ namespace {
 using coordinator::v1::Table;
 using coordinator::v1::TableSchema;
 
-// Ringleader's own programs create the tables with this prefix, such as the default one of locks.
-constexpr absl::string_view kOwnTablePrefix = "ringleader-";
+// Ringleader's own programs create these for their locks and their unfinished bulk changes.
+constexpr std::array kOwnTables = {"ringleader-locks", "ringleader-bulk-changes"};
 constexpr uint32_t kInspectedPageItems = 64;
 
 // Returns the number of items, or nothing if one of them is not accepted.
@@ -88,7 +89,7 @@ absl::Status CheckEmpty(const JobContext& context, const Table& table) {
 }
 
 absl::StatusOr<bool> HoldsOnlyLiveState(const JobContext& context, const Table& table) {
-  if (absl::StartsWith(table.name(), kOwnTablePrefix)) return true;
+  if (std::ranges::count(kOwnTables, table.name()) > 0) return true;
   // Gateways fill the tables of scripts and messages by themselves. An empty one is restored.
   if (model::IsReservedTable(table.name())) {
     if (IsRedisDatabase(table.name())) return false;

@@ -15,7 +15,7 @@ class WaitingClientsTest(unittest.TestCase):
         with BackupCluster(location) as old:
             for table in ("ringleader-locks", "own-locks"):
                 old.ringctl("lock", "--table", table, "job", "true")
-            for bucket in ("flags", "services"):
+            for bucket in ("flags", "services", "ringleader-config"):
                 old.ringctl("kv", "create", bucket)
                 old.ringctl("kv", "put", bucket, "old", "restored")
             self.arn = old.json("backup", "create", "--all")[0]["arn"]
@@ -32,7 +32,7 @@ class WaitingClientsTest(unittest.TestCase):
         for table in ("ringleader-locks", "own-locks"):
             holder = self.start("lock", "--table", table, "--term-s", "3600", "job", "--", "sh", "-c", "echo; cat")
             self.assertEqual(holder.stdout and holder.stdout.readline(), b"\n")
-        for bucket in ("flags", "services"):
+        for bucket in ("flags", "services", "ringleader-config"):
             new.ringctl("kv", "create", bucket)
         self.start("kv", "keep", "services", "web", "address")
         await_true(60, lambda: new.exported("services"), lambda: "the key is not kept")
@@ -42,7 +42,7 @@ class WaitingClientsTest(unittest.TestCase):
             self.assertIn(f"table {table} is not restored", notes)
             self.assertEqual(new.ringctl("lock", "--table", table, "--wait-s", "0", "--conflict-exit-code", "9", "job",
                                          "true", check=False).returncode, 9)
-        for bucket in ("flags", "services"):
+        for bucket in ("flags", "services", "ringleader-config"):
             self.assertEqual(new.ringctl("kv", "get", bucket, "old").stdout.strip(), "restored")
         await_true(60, lambda: "web" in new.ringctl("kv", "list", "services").stdout, lambda: "the kept key is gone")
 
