@@ -1,6 +1,9 @@
 """Protects `ringctl copy`: a live table moves from a second cluster with its settings, and nothing is lost."""
 
 import concurrent.futures
+import contextlib
+import http.client
+import http.server
 import json
 import random
 import subprocess
@@ -123,6 +126,29 @@ class CopyTest(GatewayTest):
         self.assertIn("resource policy is not copied", first.stderr)
         self.assertNotIn("already has items", first.stderr)
         self.assertIn("already has items", second.stderr)
+
+    def test_an_outage_does_not_hide_the_policy_of_the_source(self) -> None:
+        statement = {"Effect": "Deny", "Principal": "*", "Action": "dynamodb:DeleteItem", "Resource": "*"}
+        table = self.filled_table(ResourcePolicy=json.dumps({"Statement": statement}))
+        source, outages = self.source.url.removeprefix("http://"), [503]
+
+        class Flaky(http.server.BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                body = self.rfile.read(int(self.headers["Content-Length"]))
+                if self.headers["X-Amz-Target"].endswith("GetResourcePolicy") and outages:
+                    return self.send_error(outages.pop())
+                with contextlib.closing(http.client.HTTPConnection(source)) as connection:
+                    connection.request("POST", "/", body, dict(self.headers))
+                    answer = connection.getresponse()
+                    self.send_response(answer.status)
+                    self.end_headers()
+                    self.wfile.write(answer.read())
+
+        proxy = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Flaky))
+        threading.Thread(target=proxy.serve_forever).start()
+        self.addCleanup(proxy.shutdown)
+        refused = self.cluster.ringctl("copy", table, "--from", f"http://127.0.0.1:{proxy.server_port}", check=False)
+        self.assertEqual((outages, refused.returncode, "has a Deny" in refused.stderr), ([], 1, True))
 
     def test_the_settings_are_copied(self) -> None:
         table, tags = "with-settings", [{"Key": "team", "Value": "shop"}]

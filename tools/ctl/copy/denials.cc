@@ -129,14 +129,14 @@ absl::Status CheckHasDenials(const coordinator::v1::Table& target, const TableSe
   return absl::OkStatus();
 }
 
-// Some emulators answer an operation that they lack with status 500, so an outage is not waited
-// out.
+// Some emulators answer an operation that they lack with status 500, so only other outages are
+// waited out.
 absl::StatusOr<bool> CheckPolicyOfSource(CopySource& source, absl::string_view described,
                                          bool drops_denials) {
   const std::string arn = JsonTextMember("ResourceArn", JsonTextAt(described, "TableArn"));
   absl::StatusOr<std::string> answer = source.Call("GetResourcePolicy", arn, Duration(0));
-  if (IsRefusal(answer.status(), "ThrottlingException"))
-    answer = source.Call("GetResourcePolicy", arn);
+  if (IsPassingFailure(answer.status())) answer = source.Call("GetResourcePolicy", arn);
+  if (IsPassingFailure(answer.status())) return answer.status();
   if (!drops_denials && IsRefusal(answer.status(), "AccessDeniedException")) {
     return LosesDenials(
         absl::StrCat("the source may have a resource policy, but ", answer.status().message()));

@@ -3,6 +3,7 @@
 #include <simdjson.h>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <utility>
 
@@ -27,6 +28,8 @@ constexpr double kBatchGetKeysMax = 100;
 // The header Date has whole seconds, so a smaller difference of the clocks cannot be measured.
 constexpr double kClockOffsetSecondsMin = 2;
 
+constexpr absl::string_view kSourceRefused = "the source refused ";
+
 std::string ExceptionMark(absl::string_view exception) {
   return absl::StrCat(": ", exception, ": ");
 }
@@ -38,7 +41,7 @@ absl::Status SourceRefusal(absl::string_view operation, const HttpReply& respons
                    : JsonTextAt(response.body, "message") + JsonTextAt(response.body, "Message");
   return MakeError(
       ErrorKind::kUnavailable,
-      absl::StrCat("the source refused ", operation,
+      absl::StrCat(kSourceRefused, operation,
                    ExceptionMark(type.empty() ? absl::StrCat("status ", response.status)
                                               : type.substr(type.find('#') + 1)),
                    model::Readable(message.substr(0, 300))));
@@ -127,6 +130,16 @@ absl::StatusOr<std::string> SourceEndpoint::TakeAnswer(absl::string_view operati
 
 bool IsRefusal(const absl::Status& status, absl::string_view exception) {
   return absl::StrContains(status.message(), ExceptionMark(exception));
+}
+
+bool IsPassingFailure(const absl::Status& status) {
+  const auto is_it = [&status](const char* exception) { return IsRefusal(status, exception); };
+  return !status.ok() &&
+         (!absl::StartsWith(status.message(), kSourceRefused) ||
+          std::ranges::any_of(
+              std::array{"ThrottlingException", "ServiceUnavailable", "ServiceUnavailableException",
+                         "status 502", "status 503", "status 504"},
+              is_it));
 }
 
 absl::StatusOr<std::string> SourceEndpoint::Call(absl::string_view operation,

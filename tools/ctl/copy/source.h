@@ -68,6 +68,8 @@ class SourceEndpoint {
 
 // Returns true if the source has refused a call with this exception.
 bool IsRefusal(const absl::Status& status, absl::string_view exception);
+// Returns true if the source was unreachable, unavailable or throttling. Status 500 does not count.
+bool IsPassingFailure(const absl::Status& status);
 
 // CopySource is one table at the endpoint, which must outlive it.
 class CopySource {
