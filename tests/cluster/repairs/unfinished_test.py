@@ -160,6 +160,7 @@ class SaveTest(BulkTest):
         self.stop_midway(signal.SIGKILL, "table", "empty", self.table, "--save", "old.json")
         saved = {int(json.loads(line)["id"]["N"]) for line in (self.folder / "old.json").read_text().split("\n")[:-1]}
         self.assertEqual(saved | {item["id"] for item in self.items()}, set(range(500)))
+        self.assertIn("old.json is skipped", self.refused("import", self.table, "."))
 
     def test_a_repetition_continues_its_file_or_begins_another(self) -> None:
         self.create(counters(3000))

@@ -14,6 +14,7 @@
 #include "common/base/status.h"
 #include "common/env/file_replacement.h"
 #include "ctl/frame/item_text.h"
+#include "ctl/transfer/import_files.h"
 #include "model/json.h"
 
 namespace ringleader::ctl {
@@ -66,6 +67,8 @@ absl::Status SaveFile::Start() {
   FileSystem& files = PosixFileSystem();
   ASSIGN_OR_RETURN(size_, files.FileSize(path_));
   ASSIGN_OR_RETURN(file_, files.OpenForWrite(path_, WriteMode::kAppend));
+  // The folder may be closed to new files, which must not stop the change.
+  files.OpenForWrite(UnfinishedMarkOf(path_), WriteMode::kTruncate).IgnoreError();
   RETURN_IF_ERROR(EndLastLine());
   synced_size_ = size_;
   ASSIGN_OR_RETURN(const std::string target, files.FollowLinks(path_));
@@ -95,6 +98,7 @@ absl::Status SaveFile::CheckIsLinked() const {
 SaveFile::~SaveFile() {
   if (file_ != nullptr && size_ == 0 && !is_kept_ && CheckIsLinked().ok())
     PosixFileSystem().RemoveFile(path_).IgnoreError();
+  if (file_ != nullptr) PosixFileSystem().RemoveFile(UnfinishedMarkOf(path_)).IgnoreError();
   close(descriptor_);
 }
 

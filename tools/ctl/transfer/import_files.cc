@@ -42,7 +42,9 @@ absl::Status CheckDigest(const DataFile& file) {
 }
 
 // ringctl itself leaves these beside its results when it fails or is interrupted.
-bool IsLeftover(const fs::path& name) {
+bool IsLeftover(const fs::path& folder, const fs::path& name) {
+  std::error_code ignored;
+  if (fs::exists(UnfinishedMarkOf((folder / name).string()), ignored)) return true;
   return std::ranges::any_of(name, [](const fs::path& part) {
     return std::ranges::count(kLeftoverSuffixes, part.extension().string()) > 0;
   });
@@ -52,11 +54,11 @@ absl::Status AddFolderFiles(const std::string& folder, std::vector<DataFile>& fi
                             absl::FunctionRef<void(absl::string_view)> warn) {
   ASSIGN_OR_RETURN(std::vector<std::string> names, FilesOfFolder(folder));
   for (const std::string& name : names) {
-    if (!IsLeftover(name)) continue;
+    if (!IsLeftover(folder, name)) continue;
     warn(absl::StrCat((fs::path(folder) / name).string(),
                       " is skipped, because an unfinished command has left it"));
   }
-  std::erase_if(names, IsLeftover);
+  std::erase_if(names, [&folder](const std::string& name) { return IsLeftover(folder, name); });
   if (names.empty()) return Unreadable(folder, "the folder has no files");
   const std::string root = fs::path(folder) / "";
   ASSIGN_OR_RETURN(const std::optional<ExportSet> exports,
@@ -75,6 +77,12 @@ absl::Status AddFolderFiles(const std::string& folder, std::vector<DataFile>& fi
 }
 
 }  // namespace
+
+std::string UnfinishedMarkOf(const std::string& path) {
+  const fs::path file(path);
+  return (file.parent_path() / ("." + file.filename().string() + ".ringleader-unfinished"))
+      .string();
+}
 
 absl::StatusOr<std::vector<std::string>> FilesOfFolder(const std::string& folder) {
   std::vector<std::string> names;

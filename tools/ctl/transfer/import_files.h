@@ -15,6 +15,8 @@ namespace ringleader::ctl {
 inline constexpr const char* kIncompleteSuffix = ".incomplete";
 inline constexpr const char* kCopyStateSuffix = ".copy-state";
 inline constexpr const char* kBulkStateSuffix = ".bulk-state";
+// Returns the hidden file that exists while a command appends to `path`, and after it was killed.
+std::string UnfinishedMarkOf(const std::string& path);
 
 // Returns the files that `paths` name, in order. A folder stands for its files in the order of
 // their names, without those leftovers, which `warn` receives. A folder of DynamoDB's exports
