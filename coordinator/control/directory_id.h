@@ -3,9 +3,8 @@
 // inode, so the id has the directory's birth time. Ids are stored, and have one of these forms:
 //
 //   PATH, inode NUMBER, born TIME      the inode does not count, because it may not persist
-//   PATH, inode NUMBER, born unknown   on FUSE or an overlay without birth times; only the path
-//   counts PATH, inode NUMBER                 on any other file system without them, or from
-//   release 0.13
+//   PATH, inode NUMBER, born unknown   on FUSE or an overlay; only the path counts
+//   PATH, inode NUMBER                 elsewhere without birth times, or from release 0.13
 #ifndef RINGLEADER_COORDINATOR_CONTROL_DIRECTORY_ID_H_
 #define RINGLEADER_COORDINATOR_CONTROL_DIRECTORY_ID_H_
 

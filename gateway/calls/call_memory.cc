@@ -2,6 +2,8 @@
 
 #include <vector>
 
+#include "common/base/check.h"
+
 namespace ringleader::gateway {
 namespace {
 
@@ -66,6 +68,7 @@ void CallMemory::Charge::ReviewWhileWaiting(Executor& executor) {
 }
 
 void CallMemory::Charge::Await(Executor& executor, Task granted) {
+  CHECK(policy_ != CallPolicy::kThrottled && refused_bytes_ != 0);
   ReviewWhileWaiting(executor);
   Task post = [this, &executor, then = std::move(granted)]() mutable {
     executor.Post([this, &executor, last = std::move(then)]() mutable {
