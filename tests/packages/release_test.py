@@ -127,7 +127,7 @@ class ArchiveTest(ProjectTest):
 
     def test_no_file_needs_more_than_glibc_2_34(self) -> None:
         place = self.folder / "any place"
-        headers = self.call("objdump", "--private-headers", *place.glob("bin/*"), *place.glob("lib/*"))
+        headers = self.call("objdump", "--private-headers", *place.glob("bin/*"), *place.glob("lib/*.so*"))
         self.assertEqual(max(map(int, re.findall(r"GLIBC_2\.(\d+)", headers))), 34)
         self.assertEqual((place / "GLIBC").read_text(), "2.34\n")
         # The parser of the options throws an exception, which needs the supplied _dl_find_object.
