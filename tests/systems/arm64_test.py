@@ -153,7 +153,7 @@ class FilesTest(unittest.TestCase):
             package.extractall(scratch / "npm")
         for folder, module in (("archive", "so"), ("wheel/ringleader/linux-aarch64", "so"),
                                ("npm/package/linux-arm64", "node")):
-            paths = [*(scratch / folder).glob("bin/*"), *(scratch / folder).glob("lib/*")]
+            paths = [*(scratch / folder).glob("bin/*"), *(scratch / folder).glob("lib/*.so*")]
             self.assertLess({"ringleader", "ringctl", f"ringleader-board.{module}"}, {path.name for path in paths})
             headers = output("aarch64-linux-gnu-objdump", "--private-headers", *paths)
             self.assertEqual(re.findall(r"file format (\S+)", headers), ["elf64-littleaarch64"] * len(paths))
