@@ -25,6 +25,7 @@
 #define RINGLEADER_CLIENT_ROUTING_ROUTER_H_
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -62,6 +63,14 @@ struct ScanStep {
   model::Token from = 0;
   model::Token last = UINT64_MAX;
   model::TableId table = 0;
+};
+
+// The items that a router's reads across partitions hold (reads/transact_get.h).
+struct TransactGetMemory {
+  size_t held_bytes = 0;
+  size_t reread_bytes = 0;  // of the dropped answers that are being read again
+  bool is_resuming = false;
+  std::deque<Task> waiting;  // for their turn to read again
 };
 
 class Router final : public RequestSender {
@@ -238,7 +247,7 @@ class Router final : public RequestSender {
   size_t coordinator_ = 0;  // which of them is in use
   bool is_shut_down_ = false;
   Counts counts_;
-  const std::shared_ptr<size_t> transact_get_bytes_ = std::make_shared<size_t>(0);
+  TransactGetMemory transact_gets_;
 };
 
 }  // namespace ringleader::client

@@ -73,7 +73,7 @@ bool Router::ReadAcrossPartitions(Operation& operation) {
   const MapTable* first = map_.FindTable(ActionsOf(operation.request)[0].table_id());
   StartTransactGet(*this, operation.request, partitions,
                    first == nullptr ? TransactionLimits() : LimitsOfTransaction(first->schema),
-                   operation.deadline, transact_get_bytes_,
+                   operation.deadline, transact_gets_,
                    [this, number = operation.number](data::v1::Response response) {
                      if (Operation* found = Find(number)) Answered(*found, std::move(response));
                    });

@@ -54,7 +54,7 @@ RequestAdmission::Arrival ArrivalOf(const data::v1::Request& request) {
           .body_bytes = request.ByteSizeLong(),
           .form = client::FormOfRequest(request),
           .is_patient = is_bulk || request.is_patient(),
-          .has_pages = is_bulk || request.has_query(),
+          .has_pages = is_bulk || request.has_query() || request.has_transact_get(),
           .is_native = true,
           .timeout = request.timeout_ms() == 0 ? Duration::max()
                                                : std::chrono::milliseconds(request.timeout_ms())};

@@ -17,13 +17,13 @@ constexpr size_t kKeptAnswerBytesMax = 4 << 10;
 class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
  public:
   TransactGetRun(Router& router, data::v1::Request request, const std::vector<uint64_t>& partitions,
-                 const TransactionLimits& limits, Duration deadline,
-                 std::shared_ptr<size_t> held_bytes, ResponseCallback done)
+                 const TransactionLimits& limits, Duration deadline, TransactGetMemory& memory,
+                 ResponseCallback done)
       : router_(router),
         request_(std::move(request)),
         limits_(limits),
         deadline_(deadline),
-        held_bytes_(std::move(held_bytes)),
+        memory_(memory),
         done_(std::move(done)) {
     for (size_t place = 0; place < partitions.size(); ++place) {
       places_[partitions[place]].push_back(static_cast<int>(place));
@@ -31,7 +31,7 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
     }
   }
 
-  ~TransactGetRun() { *held_bytes_ -= item_bytes_; }
+  ~TransactGetRun() { memory_.held_bytes -= item_bytes_; }
 
   void SendRound() {
     Parts all;
@@ -72,9 +72,11 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
       return;
     }
     if (!is_checking_ && !has_dropped_ && !is_canceled_ && unanswered_ > 1 &&
-        *held_bytes_ - item_bytes_ > kHeldItemBytesMax &&
-        answer.ByteSizeLong() > kKeptAnswerBytesMax)
+        memory_.held_bytes - item_bytes_ > kHeldItemBytesMax &&
+        answer.ByteSizeLong() > kKeptAnswerBytesMax) {
+      dropped_bytes_ += answer.ByteSizeLong();
       return dropped_.push_back(&places);
+    }
     for (const int place : places)
       admitted_tables_.insert(request_.transact_get().gets(place).table_id());
     response_.set_time_us(std::max(response_.time_us(), answer.time_us()));
@@ -82,7 +84,7 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
     for (size_t i = 0; i < places.size() && i < static_cast<size_t>(answer.results_size()); ++i) {
       data::v1::Response& result = *answer.mutable_results(static_cast<int>(i));
       item_bytes_ += result.item_bytes();
-      *held_bytes_ += result.item_bytes();
+      memory_.held_bytes += result.item_bytes();
       if (!is_checking_ || result.error() != data::v1::ERROR_NONE)
         *response_.mutable_results(places[i]) = std::move(result);
     }
@@ -105,13 +107,13 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
 
   void EndRound() {
     if (failure_.has_value()) {
-      if (!failure_->throttled_reads() || !AdmitRefusedGets()) return done_(*std::move(failure_));
+      if (!failure_->throttled_reads() || !AdmitRefusedGets()) return Finish(*std::move(failure_));
       failure_.reset();
       return Send(std::exchange(over_limit_, {}));
     }
     if (!dropped_.empty()) {
-      has_dropped_ = true;
-      return Send(std::exchange(dropped_, {}));
+      memory_.waiting.emplace_back([self = shared_from_this()] { self->ReadDropped(); });
+      return ResumeWaiting();
     }
     if (is_canceled_) {
       for (data::v1::Response& result : *response_.mutable_results()) result.clear_item();
@@ -123,7 +125,29 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
     } else if (!std::exchange(is_checking_, true) && AskForComparison()) {
       return SendRound();
     }
-    done_(std::move(response_));
+    Finish(std::move(response_));
+  }
+
+  void ReadDropped() {
+    has_dropped_ = true;
+    memory_.reread_bytes += dropped_bytes_;
+    Send(std::exchange(dropped_, {}));
+  }
+
+  void ResumeWaiting() {
+    if (std::exchange(memory_.is_resuming, true)) return;
+    while (!memory_.waiting.empty() && memory_.reread_bytes <= kHeldItemBytesMax) {
+      Task next = std::move(memory_.waiting.front());
+      memory_.waiting.pop_front();
+      next();
+    }
+    memory_.is_resuming = false;
+  }
+
+  void Finish(data::v1::Response response) {
+    if (has_dropped_) memory_.reread_bytes -= dropped_bytes_;
+    done_(std::move(response));
+    ResumeWaiting();
   }
 
   // Returns false if no get needs a comparison.
@@ -143,7 +167,7 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
   data::v1::Request request_;
   const TransactionLimits limits_;
   const Duration deadline_;
-  const std::shared_ptr<size_t> held_bytes_;
+  TransactGetMemory& memory_;
   ResponseCallback done_;
   std::map<uint64_t, std::vector<int>> places_;  // of the gets, by partition
   size_t unanswered_ = 0;
@@ -153,6 +177,7 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
   std::optional<data::v1::Response> failure_;  // another error outranks a throughput limit
   Parts over_limit_;
   Parts dropped_;
+  size_t dropped_bytes_ = 0;
   bool has_dropped_ = false;  // the parts that are read again are kept
   std::set<uint64_t> admitted_tables_;
   data::v1::Response response_;
@@ -162,10 +187,9 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
 
 void StartTransactGet(Router& router, const data::v1::Request& request,
                       const std::vector<uint64_t>& partitions, const TransactionLimits& limits,
-                      Duration deadline, std::shared_ptr<size_t> held_bytes,
-                      ResponseCallback done) {
-  std::make_shared<TransactGetRun>(router, request, partitions, limits, deadline,
-                                   std::move(held_bytes), std::move(done))
+                      Duration deadline, TransactGetMemory& memory, ResponseCallback done) {
+  std::make_shared<TransactGetRun>(router, request, partitions, limits, deadline, memory,
+                                   std::move(done))
       ->SendRound();
 }
 

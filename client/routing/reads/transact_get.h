@@ -4,11 +4,11 @@
 //
 // The answers of healthy partitions must not pile up while many reads wait for a dead one. Beyond a
 // bound, a read therefore drops its large answers, and asks again when the other parts are back.
+// The reads take turns at that, because all of them get their missing part at the same moment.
 #ifndef RINGLEADER_CLIENT_ROUTING_READS_TRANSACT_GET_H_
 #define RINGLEADER_CLIENT_ROUTING_READS_TRANSACT_GET_H_
 
 #include <cstdint>
-#include <memory>
 #include <vector>
 
 #include "client/protocol/transactions.h"
@@ -17,11 +17,10 @@
 namespace ringleader::client {
 
 // Each get names its table by id and belongs to the partition at its place in `partitions`.
-// `deadline` is by Router::Now. `done` runs on the router's executor. `held_bytes` is the sum
-// of the items that the router's reads hold.
+// `deadline` is by Router::Now. `done` runs on the router's executor.
 void StartTransactGet(Router& router, const data::v1::Request& request,
                       const std::vector<uint64_t>& partitions, const TransactionLimits& limits,
-                      Duration deadline, std::shared_ptr<size_t> held_bytes, ResponseCallback done);
+                      Duration deadline, TransactGetMemory& memory, ResponseCallback done);
 
 }  // namespace ringleader::client
 
