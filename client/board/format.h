@@ -29,6 +29,9 @@ static_assert(kReservedSlots < kSlotsMin);
 // Vitter 1985). Each sample is the number of a claim's deadline plus 1, or 0.
 inline constexpr uint32_t kSamples = (kCounterBytes - sizeof(uint64_t)) / sizeof(uint16_t);
 static_assert(kDeadlines < UINT16_MAX);
+// If Board::samples_slots says so, the agent also gives no entry the slots before the reserved
+// ones. Their bytes hold the slots of the first samples of each counter, each plus 1, or 0.
+inline constexpr uint32_t kSlotSamples = kCounterBytes / sizeof(uint32_t);
 // These equal kSleepMin and kSleepUncounted of common/env/clock.h.
 inline constexpr int64_t kSleepMinNs = 50000000;
 inline constexpr int64_t kSleepUncountedNs = 1000000000;
@@ -44,7 +47,7 @@ struct Deadline {
 struct ClockOffsets {
   char text[128];
 };
-static_assert(sizeof(ClockOffsets) < sizeof(uint64_t) * (kReservedSlots - 2));
+static_assert(sizeof(ClockOffsets) < sizeof(uint64_t) * (kReservedSlots - 3));
 
 // A generation for each slot follows it, and then a hit count for each slot.
 struct Board {
@@ -58,6 +61,11 @@ struct Board {
   // is 0 on the board of an agent before release 0.13.
   int64_t* wall_offset_ns() {
     return static_cast<int64_t*>(clock_offsets()) + sizeof(ClockOffsets) / sizeof(int64_t);
+  }
+  // It follows that, and is 0 on the board of an agent before release 0.14.
+  int64_t* samples_slots() { return wall_offset_ns() + 1; }
+  uint32_t* slot_samples(uint32_t number) {
+    return reinterpret_cast<uint32_t*>(counter(number)) - kReservedSlots / sizeof(uint32_t);
   }
   uint64_t* counter(uint32_t number) {
     return reinterpret_cast<uint64_t*>(hits() + entry_slots() + size_t{number} * kCounterBytes);

@@ -72,6 +72,8 @@ void CountEntries(Board& board, const char* ticket, uint32_t bytes, uint64_t ent
     if (place >= kSamples) continue;
     __atomic_store_n(&board.samples(counter)[place], static_cast<uint16_t>(claim.deadline + 1),
                      __ATOMIC_RELAXED);
+    if (place < kSlotSamples && *board.samples_slots() != 0)
+      __atomic_store_n(&board.slot_samples(counter)[place], claim.slot + 1, __ATOMIC_RELAXED);
   }
 }
 

@@ -156,6 +156,11 @@ bool CachedReads::FindPage(const data::v1::Request& query,
   return !key.empty() && !ItemCache::IsMiss(cache_.LookupPage(key, read));
 }
 
+bool CachedReads::HoldsPage(const data::v1::Request& query, uint64_t index) const {
+  const auto held = cache_.Peek(PackedPageKey(keys_.KeyOfRead(query).value_or("")));
+  return held.has_value() && !held->is_over && held->version == index;
+}
+
 void CachedReads::ReadPage(data::v1::Request query, ResponseCallback done) {
   std::string key = PackedPageKey(keys_.KeyOfRead(query).value_or(""));
   BeginSoon(std::move(key), {.request = std::move(query), .done = IgnoringWatch(std::move(done))});

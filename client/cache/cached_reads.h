@@ -74,6 +74,8 @@ class CachedReads : private CacheLane::Observer {
   // Like Find and Read, for a Query. `read` gets a packed page (page_forms.h).
   bool FindPage(const data::v1::Request& query, absl::FunctionRef<void(absl::string_view)> read);
   void ReadPage(data::v1::Request query, ResponseCallback done);
+  // Returns whether FindPage would find the page that was read at this log index. It counts no hit.
+  bool HoldsPage(const data::v1::Request& query, uint64_t index) const;
 
   // Makes the caches drop and release the items that `request` writes, and their collections, so
   // that the leader need not ask for them. The caches must have the same tables.

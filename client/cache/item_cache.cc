@@ -276,8 +276,10 @@ inline const ItemCache::Entry* ItemCache::Hit(ReadSections::Section& section, ab
       MUTANT("hit-survives-clock-jump") ? deadline.wall_offset_ns : WallOffsetNs(clock_, now);
   if (deadline.After(offset_ns).WasOver(now, stale_max + checked_before)) return nullptr;
   section.Count();
-  if (const uint64_t weight = hits_by_table_.Sample())
+  if (const uint64_t weight = hits_by_table_.Sample()) {
     hits_by_table_.Add(TableOfCacheKey(key), weight);
+    hits_by_table_.AddEntry(hash);
+  }
   // A hot entry's line is written a few times only, and then stays shared between processors.
   const uint8_t uses = entry->uses.load(std::memory_order_relaxed);
   if (uses < kUsesMax) entry->uses.store(uses + 1, std::memory_order_relaxed);
@@ -323,6 +325,14 @@ std::optional<ItemCache::Held> ItemCache::Peek(absl::string_view key) const {
               .is_over = deadline.After(WallOffsetNs(clock_, clock_.Now())).IsOver(clock_.Now()),
               .version = entry->version,
               .origin = entry->deadline->origin()};
+}
+
+std::optional<std::string> ItemCache::KeyOfItem(uint64_t hash) const {
+  const ReadSections::Section section(sections_);
+  const Entry* entry = ShardOf(hash).ChainOf(hash).load();
+  while (entry != nullptr && entry->hash != hash) entry = entry->next.load();
+  if (entry == nullptr || entry->kind == Entry::Kind::kPage) return std::nullopt;
+  return std::string(entry->key());
 }
 
 void ItemCache::PeekPages(absl::FunctionRef<void(absl::string_view, const Held&)> visit) const {

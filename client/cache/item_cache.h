@@ -135,6 +135,8 @@ class ItemCache {
     GrantOrigin origin;
   };
   std::optional<Held> Peek(absl::string_view key) const;
+  // Returns the key of the item whose entry has this hash, if the cache has it.
+  std::optional<std::string> KeyOfItem(uint64_t hash) const;
   // Calls `visit` for each page, under the lock of its shard.
   void PeekPages(absl::FunctionRef<void(absl::string_view collection, const Held&)> visit) const;
 

@@ -39,10 +39,12 @@ std::optional<std::string> CachedFormOf(absl::string_view key, const data::v1::P
     if (!AppendPacked(item, packed)) return std::nullopt;
   }
   if (!AppendPacked(page.last_evaluated_key(), packed)) return std::nullopt;
-  return packed;
+  data::v1::Page rest = page;
+  rest.clear_items();
+  return packed + rest.SerializeAsString();
 }
 
-QueryPage UnpackPage(absl::string_view packed) {
+QueryPage UnpackPage(absl::string_view packed, data::v1::Page* rest) {
   const char* at = packed.data();
   const auto number = [&at] { return LoadFixed64(std::exchange(at, at + sizeof(uint64_t))); };
   const auto unpack = [&](Item& item) {
@@ -56,6 +58,7 @@ QueryPage UnpackPage(absl::string_view packed) {
   page.items.resize(number());
   for (Item& item : page.items) unpack(item);
   unpack(page.last_key);
+  if (rest != nullptr) CHECK(rest->ParseFromArray(at, static_cast<int>(packed.end() - at)));
   return page;
 }
 
@@ -64,11 +67,8 @@ void RestorePage(absl::string_view key, absl::string_view cached, data::v1::Page
     CHECK(page.ParseFromArray(cached.data(), static_cast<int>(cached.size())));
     return;
   }
-  const QueryPage unpacked = UnpackPage(cached);
-  page.set_count(unpacked.count);
-  page.set_scanned_count(unpacked.scanned_count);
+  const QueryPage unpacked = UnpackPage(cached, &page);
   for (const Item& item : unpacked.items) page.add_items(model::EncodeItem(item));
-  page.set_last_evaluated_key(model::EncodeItem(unpacked.last_key));
 }
 
 }  // namespace ringleader::client

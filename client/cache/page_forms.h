@@ -18,9 +18,9 @@ std::string PackedPageKey(std::string key);
 
 // Returns nothing if an item is malformed.
 std::optional<std::string> CachedFormOf(absl::string_view key, const data::v1::Page& page);
-// Of a packed page, it restores only the fields that QueryPage has.
 void RestorePage(absl::string_view key, absl::string_view cached, data::v1::Page& page);
-QueryPage UnpackPage(absl::string_view packed);
+// `rest` gets the fields other than the items, unless it is null.
+QueryPage UnpackPage(absl::string_view packed, data::v1::Page* rest = nullptr);
 
 }  // namespace ringleader::client
 

@@ -10,14 +10,18 @@
 
 namespace ringleader::client {
 
+class CachedReads;
+
 class BucketSender {
  public:
   virtual ~BucketSender() = default;
 
   // Calls `done` once. The response to a get has its table's incarnation.
   virtual void Execute(data::v1::Request request, ResponseCallback done) = 0;
-  // Calls DescribeTable or CreateTable of the metadata leader. The new table has an expiry
-  // attribute if `sets_expiry` is true. Only the executor may call it.
+  // Returns the cache that Execute passes by, or null. A gateway's cache is part of its Execute.
+  virtual CachedReads* cached_reads() { return nullptr; }
+  // Calls DescribeTable, CreateTable or UpdateTable of the metadata leader. A new table has an
+  // expiry attribute if `sets_expiry` is true. Only the executor may call it.
   virtual void CallOnTable(absl::string_view method, const std::string& table, bool sets_expiry,
                            const google::protobuf::MessageLite& request,
                            Callback<coordinator::v1::TableResponse> done) = 0;

@@ -102,7 +102,8 @@ std::vector<ClientMetric> RequestMeters::Collect() const {
   return {std::move(requests), std::move(latencies)};
 }
 
-void AppendCacheMetrics(const CachedReads& cache, std::vector<ClientMetric>& metrics) {
+void AppendCacheMetrics(const CachedReads& cache, const std::string& service,
+                        std::vector<ClientMetric>& metrics) {
   const auto add = [&metrics](absl::string_view end, const char* help, uint64_t value,
                               SeriesLabels labels = {}) {
     const std::string name = absl::StrCat("ringleader_client_cache_", end);
@@ -117,6 +118,13 @@ void AppendCacheMetrics(const CachedReads& cache, std::vector<ClientMetric>& met
   const char* const reads = "Gets and queries that the cache could have answered, by result.";
   add("reads_total", reads, now.hits, {{"result", "hit"}});
   add("reads_total", reads, now.misses, {{"result", "miss"}});
+  const ReadSections::Section section(cache.memory().sections());
+  for (const auto& [id, hits] : cache.memory().hits_by_table().Totals()) {
+    if (const model::TableSchema* const table = cache.keys().FindTable(id)) {
+      add("table_hits_total", "The hits of this service, by table or bucket.", hits,
+          {{"service", service}, {"table", table->name}});
+    }
+  }
   for (size_t reason = 0; reason < kUncachedNames.size(); ++reason) {
     add("uncached_total", "Reads whose result was not cached, by reason.", cache.uncached(reason),
         {{"reason", kUncachedNames[reason]}});

@@ -30,7 +30,8 @@ class RequestMeters {
   std::map<int, Operation> operations_ ABSL_GUARDED_BY(mutex_);  // by field number in Request
 };
 
-void AppendCacheMetrics(const CachedReads& cache, std::vector<ClientMetric>& metrics);
+void AppendCacheMetrics(const CachedReads& cache, const std::string& service,
+                        std::vector<ClientMetric>& metrics);
 
 }  // namespace ringleader::client
 

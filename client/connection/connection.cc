@@ -103,8 +103,11 @@ Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> ne
     network_ = WithReadReports(std::move(network_), clock, [this, sent = ReadCounts()]() mutable {
       const CacheStatistics now = cached_->statistics();
       const ReadCounts before = std::exchange(sent, {now.hits, now.misses});
-      return ReadCounts{now.hits - before.hits, now.misses - before.misses,
-                        cached_->memory().hits_by_table().Take()};
+      HitsByTable& hits = cached_->memory().hits_by_table();
+      ReadCounts counts{now.hits - before.hits, now.misses - before.misses, hits.Take()};
+      std::map<uint64_t, uint64_t> by_hash = hits.TakeEntries(counts.hits);
+      TakeKeyHits(cached_->memory(), by_hash, counts);
+      return counts;
     });
   }
   router_ = std::make_unique<Router>(options, *network_, *executor_, clock, random.Fork());
@@ -317,7 +320,7 @@ std::optional<QueryPage> Connection::QueryFromMemory(absl::string_view table,
 std::vector<ClientMetric> Connection::metrics() const {
   if (made_.IsForked()) return {};
   std::vector<ClientMetric> metrics = meters_.Collect();
-  if (cached_ != nullptr) AppendCacheMetrics(*cached_, metrics);
+  if (cached_ != nullptr) AppendCacheMetrics(*cached_, key_value_->name(), metrics);
   return metrics;
 }
 

@@ -127,7 +127,7 @@ class Connection : public Client, public BucketSender {
   Executor& executor() { return *executor_; }
   RequestSender& router();
   Admin& admin() { return *admin_; }
-  CachedReads* cached_reads() { return cached_.get(); }
+  CachedReads* cached_reads() override { return cached_.get(); }
 
   // Runs `task` on the executor and waits until it has run.
   void RunAndWait(absl::AnyInvocable<void(RequestSender&)> task);

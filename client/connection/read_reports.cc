@@ -1,5 +1,6 @@
 #include "client/connection/read_reports.h"
 
+#include <ranges>
 #include <string>
 #include <utility>
 
@@ -31,6 +32,11 @@ class ReadReporter {
     for (const auto& [table, hits] : counts.table_hits) {
       cache::v1::TableHits& added = *message.add_table_hits();
       added.set_table_id(table);
+      added.set_hits(hits);
+    }
+    for (const auto& [hits, key] : counts.key_hits | std::views::take(kReportedKeysMax)) {
+      cache::v1::KeyHits& added = *message.add_key_hits();
+      added.set_key(key);
       added.set_hits(hits);
     }
     frame = message.SerializeAsString();
@@ -83,6 +89,15 @@ class ReportingNetwork final : public Network {
 };
 
 }  // namespace
+
+void TakeKeyHits(const ItemCache& cache, std::map<uint64_t, uint64_t>& by_hash,
+                 ReadCounts& counts) {
+  std::erase_if(by_hash, [&](const auto& each) {
+    const std::optional<std::string> key = cache.KeyOfItem(each.first);
+    if (key.has_value()) counts.key_hits.emplace(each.second, *key);
+    return key.has_value();
+  });
+}
 
 std::unique_ptr<Network> WithReadReports(std::unique_ptr<Network> network, Clock& clock,
                                          std::function<ReadCounts()> take) {

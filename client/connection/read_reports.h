@@ -8,7 +8,9 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string>
 
+#include "client/cache/item_cache.h"
 #include "common/env/clock.h"
 #include "common/net/network.h"
 
@@ -17,8 +19,12 @@ namespace ringleader::client {
 struct ReadCounts {
   uint64_t hits = 0;
   uint64_t misses = 0;
-  std::map<uint64_t, uint64_t> table_hits = {};  // by the table's id
+  std::map<uint64_t, uint64_t> table_hits = {};                        // by the table's id
+  std::multimap<uint64_t, std::string, std::greater<>> key_hits = {};  // the hits of stored keys
 };
+
+// Moves the hits of the cache's items from `by_hash`, which has the hashes of entries, to `counts`.
+void TakeKeyHits(const ItemCache& cache, std::map<uint64_t, uint64_t>& by_hash, ReadCounts& counts);
 
 // Returns `network`, whose cache sessions add the result of `take` to a frame about twice a second.
 // `take` returns the reads since its last call. One thread at a time must send on the sessions.

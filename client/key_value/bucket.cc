@@ -27,7 +27,7 @@ absl::StatusOr<BucketHandle> Client::OpenBucket(absl::string_view name) {
 absl::StatusOr<BucketHandle> Client::OpenBucket(absl::string_view name,
                                                 const BucketOptions& options) {
   ASSIGN_OR_RETURN(const key_value::OpenedTable table,
-                   key_value::OpenTable(*this, name, key_value::BucketShape(options.ordered),
+                   key_value::OpenTable(*this, name, key_value::BucketShape(options),
                                         /*may_create=*/true));
   return BucketHandle(*this, table);
 }
@@ -35,7 +35,7 @@ absl::StatusOr<BucketHandle> Client::OpenBucket(absl::string_view name,
 absl::StatusOr<BucketHandle> Client::OpenExistingBucket(absl::string_view name) {
   ASSIGN_OR_RETURN(
       const key_value::OpenedTable table,
-      key_value::OpenTable(*this, name, key_value::BucketShape(false), /*may_create=*/false));
+      key_value::OpenTable(*this, name, key_value::BucketShape(), /*may_create=*/false));
   return BucketHandle(*this, table);
 }
 
@@ -125,7 +125,8 @@ WatchHandle BucketHandle::Watch(absl::string_view key,
         if (!read.ok()) return report(key_value::ForKey(*bucket, asked, read.status()));
         if (read->items.empty()) return report(std::optional<BucketEntry>());
         Item item = read->items.front();
-        report(std::optional(BucketEntry{key_value::TakeBucketValue(item), read->version}));
+        report(std::optional(
+            key_value::TakeBucketEntry(item, read->version, bucket->runtime().clock())));
       }));
 }
 

@@ -34,7 +34,7 @@ BucketHandle::Found JudgedEntry(const OpenedTable& bucket, absl::string_view key
                                 absl::StatusOr<ReadResult>& read, Lifetimes& lifetimes) {
   if (!read.ok()) return ForKey(bucket, key, read.status());
   if (!read->found || !lifetimes.IsLive(read->item)) return std::optional<BucketEntry>();
-  return std::optional(BucketEntry{TakeBucketValue(read->item), read->version()});
+  return std::optional(TakeBucketEntry(read->item, read->version(), bucket.runtime().clock()));
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
-// Increments the values of a bucket. The node adds, so concurrent increments do not conflict. Only
-// a value that has expired, or that Put has stored as bytes, needs a second write.
+#include "client/key_value/bucket_counters.h"
+
 #include <charconv>
 #include <limits>
 
@@ -12,19 +12,6 @@ namespace ringleader {
 namespace key_value {
 namespace {
 
-// Each further attempt needs another client to have replaced the value in between.
-constexpr int kIncrementAttemptsMax = 100;
-
-struct CounterChange {
-  int64_t by = 0;
-  std::chrono::milliseconds ttl{0};
-};
-
-struct CounterWrite {
-  std::string update;
-  WriteOptions options;
-};
-
 std::optional<int64_t> CounterIn(Item item) {
   const std::string text = TakeBucketValue(item);
   int64_t number = 0;
@@ -33,10 +20,8 @@ std::optional<int64_t> CounterIn(Item item) {
   return number;
 }
 
-// `found` is the item for which the previous attempt has failed.
-absl::StatusOr<CounterWrite> NextCounterWrite(const CounterChange& change,
-                                              const std::optional<Item>& found,
-                                              const Clock& clock) {
+absl::StatusOr<CounterWrite> WriteOfCounter(const CounterChange& change, const Clock& clock) {
+  const std::optional<Item>& found = change.found;
   using Limits = std::numeric_limits<int64_t>;
   const auto number = [](int64_t value) { return AttributeValue::Number(Decimal(value)); };
   const int64_t lowest = Limits::min() - std::min<int64_t>(change.by, 0);
@@ -47,7 +32,7 @@ absl::StatusOr<CounterWrite> NextCounterWrite(const CounterChange& change,
   WriteOptions& options = write.options;
   options = {.names = {{"#value", kBucketValue}},
              .values = ExpiredRange(clock),
-             .return_values = ReturnValues::kUpdatedNew,
+             .return_values = ReturnValues::kAllNew,
              .return_item_on_condition_failure = true};
   if (has_ttl) options.values.Set(":end", ExpiryAfter(change.ttl, clock));
   options.values.Set(":number", number(change.by));
@@ -79,22 +64,20 @@ absl::StatusOr<CounterWrite> NextCounterWrite(const CounterChange& change,
   return write;
 }
 
-Future<absl::StatusOr<int64_t>> IncrementCounter(OpenedTable bucket, std::string key,
-                                                 CounterChange change) {
+Future<absl::StatusOr<BucketCounter>> AddToCounter(OpenedTable bucket, std::string key,
+                                                   CounterChange change) {
   const Attributes item(BucketItem(bucket, key));
   const Attributes no_values;
-  std::optional<Item> found;
   for (int attempt = 0; attempt < kIncrementAttemptsMax; ++attempt) {
-    const absl::StatusOr<CounterWrite> write =
-        NextCounterWrite(change, found, bucket.runtime().clock());
-    if (!write.ok()) {
-      co_return InBucket(
-          bucket, InvalidForBucket("the value of the key ", key, " ", write.status().message()));
-    }
+    const absl::StatusOr<CounterWrite> write = NextCounterWrite(bucket, key, change);
+    if (!write.ok()) co_return write.status();
     auto sent = bucket.UpdateAsync(item, write->update, no_values, write->options);
-    const OpenedTable::Written written = co_await sent;
+    OpenedTable::Written written = co_await sent;
     if (written.ok()) {
-      if (const std::optional<int64_t> sum = CounterIn(written->item)) co_return *sum;
+      if (const std::optional<int64_t> sum = CounterIn(written->item)) {
+        const StoredValue stored = StoredValue::Take(written->item, bucket.runtime().clock());
+        co_return BucketCounter{*sum, stored.expires_at()};
+      }
       co_return InBucket(bucket, MakeError(ErrorKind::kUnknownOutcome,
                                            absl::StrCat("the key ", key,
                                                         " was incremented, but another program had "
@@ -102,25 +85,50 @@ Future<absl::StatusOr<int64_t>> IncrementCounter(OpenedTable bucket, std::string
     }
     if (KindOf(written.status()) != ErrorKind::kConditionFailed)
       co_return ForKey(bucket, key, written.status());
-    // After a failed replacement, the value has most likely become a number.
-    found = found.has_value() ? std::nullopt : FailedItem(written.status());
+    NoteFailedCounterWrite(written.status(), change);
   }
-  co_return InBucket(
-      bucket, MakeError(ErrorKind::kTransactionConflict,
-                        absl::StrCat("other clients keep replacing the key ", key, "; try again")));
+  co_return InBucket(bucket, CounterIsContended(key));
 }
 
 }  // namespace
 
-Future<absl::StatusOr<int64_t>> IncrementKey(const OpenedTable& bucket, absl::string_view key,
-                                             int64_t by, std::chrono::milliseconds ttl) {
+absl::StatusOr<CounterWrite> NextCounterWrite(const OpenedTable& bucket, absl::string_view key,
+                                              const CounterChange& change) {
+  absl::StatusOr<CounterWrite> write = WriteOfCounter(change, bucket.runtime().clock());
+  if (write.ok()) return write;
+  return InBucket(bucket,
+                  InvalidForBucket("the value of the key ", key, " ", write.status().message()));
+}
+
+// After a failed replacement, the value has most likely become a number.
+void NoteFailedCounterWrite(const absl::Status& failure, CounterChange& change) {
+  change.found = change.found.has_value() ? std::nullopt : FailedItem(failure);
+}
+
+absl::Status CounterIsContended(absl::string_view key) {
+  return MakeError(ErrorKind::kTransactionConflict,
+                   absl::StrCat("other clients keep replacing the key ", key, "; try again"));
+}
+
+Future<absl::StatusOr<BucketCounter>> IncrementKey(const OpenedTable& bucket, absl::string_view key,
+                                                   int64_t by, std::chrono::milliseconds ttl) {
   absl::Status valid = CheckBucketValue("", ttl);
   valid.Update(CheckExpires(bucket, ttl));
-  if (!valid.ok()) return Future<absl::StatusOr<int64_t>>::Ready(InBucket(bucket, valid));
-  return IncrementCounter(bucket, std::string(key), {by, ttl});
+  if (!valid.ok()) return Future<absl::StatusOr<BucketCounter>>::Ready(InBucket(bucket, valid));
+  return AddToCounter(bucket, std::string(key), {by, ttl});
 }
 
 }  // namespace key_value
+
+absl::StatusOr<BucketCounter> BucketHandle::IncrementCounter(absl::string_view key, int64_t by,
+                                                             std::chrono::milliseconds ttl) const {
+  return runtime_->Wait(IncrementCounterAsync(key, by, ttl));
+}
+
+Future<absl::StatusOr<BucketCounter>> BucketHandle::IncrementCounterAsync(
+    absl::string_view key, int64_t by, std::chrono::milliseconds ttl) const {
+  return key_value::IncrementKey(*opened_, key, by, ttl);
+}
 
 absl::StatusOr<int64_t> BucketHandle::Increment(absl::string_view key, int64_t by,
                                                 std::chrono::milliseconds ttl) const {
@@ -129,7 +137,11 @@ absl::StatusOr<int64_t> BucketHandle::Increment(absl::string_view key, int64_t b
 
 Future<absl::StatusOr<int64_t>> BucketHandle::IncrementAsync(absl::string_view key, int64_t by,
                                                              std::chrono::milliseconds ttl) const {
-  return key_value::IncrementKey(*opened_, key, by, ttl);
+  return IncrementCounterAsync(key, by, ttl)
+      .Then([](const absl::StatusOr<BucketCounter>& counter) -> absl::StatusOr<int64_t> {
+        RETURN_IF_ERROR(counter.status());
+        return counter->value;
+      });
 }
 
 }  // namespace ringleader

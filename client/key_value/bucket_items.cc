@@ -1,6 +1,5 @@
 #include "client/key_value/bucket_items.h"
 
-#include "client/key_value/watches/watched_reads.h"
 #include "client/table/error_hints.h"
 #include "common/probes/mutants.h"
 #include "model/item_codec.h"
@@ -33,6 +32,12 @@ Item BucketItem(const OpenedTable& bucket, absl::string_view key, absl::string_v
 AttributeValue ExpiryAfter(std::chrono::milliseconds ttl, const Clock& clock) {
   return *codec_internal::SecondsOfTicks(clock.WallMicros() / 1000 + ttl.count(),
                                          std::chrono::milliseconds(1));
+}
+
+BucketEntry TakeBucketEntry(Item& item, ReadVersion version, const Clock& clock) {
+  StoredValue stored = StoredValue::Take(item, clock);
+  const std::optional<ExpiryTime> expires_at = stored.expires_at();
+  return {std::move(stored.value), version, expires_at};
 }
 
 Item ExpiredRange(const Clock& clock) {

@@ -24,6 +24,9 @@ Item BucketItem(const OpenedTable& bucket, absl::string_view key, absl::string_v
                 std::chrono::milliseconds ttl, const Clock& clock);
 AttributeValue ExpiryAfter(std::chrono::milliseconds ttl, const Clock& clock);
 
+// Moves the value out of an item that was read at this version.
+BucketEntry TakeBucketEntry(Item& item, ReadVersion version, const Clock& clock);
+
 // Returns the values of kHasExpired.
 Item ExpiredRange(const Clock& clock);
 // Return the condition of a write. The version of a missing item requires that the key is missing.

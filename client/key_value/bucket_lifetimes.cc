@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/key_value/bucket_format.h"
-#include "client/key_value/watches/watched_reads.h"
 #include "common/probes/mutants.h"
 
 namespace ringleader::key_value {
@@ -21,7 +20,10 @@ Lifetimes::Lifetimes(const ClusterClock& clock, const data::v1::Response& respon
       node_us_(std::max({sent_us, response.time_us(), response.latest_time_us()})) {}
 
 bool Lifetimes::IsLive(const Item& item) {
-  const std::optional<int64_t> ends_ms = ExpiryMillis(item, kBucketExpiry, *clock_);
+  return IsLive(ExpiryMillis(item, kBucketExpiry, *clock_));
+}
+
+bool Lifetimes::IsLive(std::optional<int64_t> ends_ms) {
   if (!ends_ms.has_value()) return true;
   if (node_us_.has_value()) return *ends_ms > *node_us_ / 1000;
   certain_for_ = certain_for_.value_or(kCertainForMax);

@@ -23,6 +23,7 @@ class Lifetimes {
 
   // The result holds only unless is_in_doubt() is true afterwards.
   bool IsLive(const Item& item);
+  bool IsLive(std::optional<int64_t> ends_ms);
   bool is_in_doubt() const { return is_in_doubt_; }
   // Returns how long all live items are certain to stay so, if any item has a lifetime.
   std::optional<Duration> certain_for() const { return certain_for_; }

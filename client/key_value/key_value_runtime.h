@@ -81,6 +81,15 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
     return awaited.Wait();
   }
 
+  // Calls `start` on the executor, with a Callback for the future's result.
+  template <typename T, typename Start>
+  Future<absl::StatusOr<T>> OnExecutor(Start start) {
+    return Future<absl::StatusOr<T>>::Start([&](auto done) {
+      if (IsOnExecutor()) return start(done);
+      if (!Post([run = std::move(start), done]() mutable { run(done); })) done(ClosedError());
+    });
+  }
+
   // Only the executor may call the rest.
   Executor& executor() const { return parts_.executor; }
   client::RequestSender& router() const { return parts_.router; }

@@ -1,6 +1,7 @@
 #include "client/key_value/open_table.h"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <utility>
 
@@ -27,6 +28,10 @@ const model::TableSchema* FindActiveTable(const Runtime& runtime, absl::string_v
   return is_active ? &table->schema : nullptr;
 }
 
+bool LacksStream(const model::TableSchema& table, const TableShape& shape) {
+  return shape.options.stream != StreamView::kNone && !table.stream.enabled();
+}
+
 absl::Status CannotOpen(absl::string_view name, const TableShape& shape,
                         const absl::Status& error) {
   return client::WithErrorMessage(
@@ -43,6 +48,9 @@ absl::StatusOr<OpenedTable> OpenedAs(const OpenedTable& unopened, const model::T
              table.expiry_attribute != shape.options.expiry_attribute) {
     misfit = absl::StrCat("the table has the expiry attribute \"", table.expiry_attribute,
                           "\"; turn its expiry off, or choose another name");
+  } else if (shape.options.stream != StreamView::kNone && table.stream.enabled() &&
+             table.stream.view != shape.options.stream) {
+    misfit = kStreamLacksValues;
   } else {
     return unopened.WithSchema(table);
   }
@@ -98,10 +106,29 @@ class TableOpening : public std::enable_shared_from_this<TableOpening> {
     AwaitTable();
   }
 
+  void EnableStream(uint64_t table) {
+    auto request = client::UpdateTableRequestOf(name_, {.stream = shape_.options.stream});
+    request->set_id(table);
+    request->set_request_id(runtime_.NewId());
+    Call("UpdateTable", *request, &TableOpening::StreamEnabled);
+  }
+
+  // The request is invalid if another client has enabled the stream first.
+  void StreamEnabled(const absl::Status& status) {
+    stream_request_ = status;
+    status.ok() || KindOf(status) == ErrorKind::kValidation ? AwaitTable() : Fail(status);
+  }
+
   void AwaitTable() {
     const model::TableSchema* const table = FindActiveTable(runtime_, name_);
     const Duration left = deadline_ - runtime_.router().Now();
-    if (table != nullptr) return done_(OpenedAs(table_, *table, shape_));
+    if (table != nullptr) {
+      absl::StatusOr<OpenedTable> opened = OpenedAs(table_, *table, shape_);
+      if (!opened.ok() || !LacksStream(*table, shape_)) return done_(std::move(opened));
+      if (!stream_request_.has_value()) return EnableStream(table->id);
+    }
+    if (left <= Duration(0) && !stream_request_.value_or(absl::OkStatus()).ok())
+      return Fail(*stream_request_);
     if (left <= Duration(0)) {
       return Fail(
           MakeError(ErrorKind::kTableInUse, "the table is being created or deleted; try again"));
@@ -115,18 +142,24 @@ class TableOpening : public std::enable_shared_from_this<TableOpening> {
   const TableShape& shape_;
   const bool may_create_;
   Callback<OpenedTable> done_;
-  Duration deadline_{0};  // for the map to follow the latest call
+  std::optional<absl::Status> stream_request_;  // its outcome, once there was one
+  Duration deadline_{0};                        // for the map to follow the latest call
 };
 
 }  // namespace
 
-const TableShape& BucketShape(bool must_be_ordered) {
-  static const KeySchema& ordered_key = *new KeySchema{{kBucketPartition}, {{kBucketKey}}};
-  static const TableShape& ordered =
-      *new TableShape{"an ordered bucket", {ordered_key}, {.expiry_attribute = kBucketExpiry}};
-  static const TableShape& any =
-      *new TableShape{"a bucket", {KeySchema{{kBucketKey}}, ordered_key}, ordered.options};
-  return must_be_ordered ? ordered : any;
+const TableShape& BucketShape(const BucketOptions& options) {
+  const auto make = [](const BucketOptions& wanted) {
+    TableShape shape{"a bucket",
+                     {KeySchema{{kBucketKey}}, KeySchema{{kBucketPartition}, {{kBucketKey}}}},
+                     {.expiry_attribute = kBucketExpiry}};
+    if (wanted.ordered) std::swap(shape.keys.front(), shape.keys.back());
+    if (wanted.history) shape.options.stream = StreamView::kNewAndOldImages;
+    return shape;
+  };
+  static const auto& shapes = *new std::array{make({false, false}), make({false, true}),
+                                              make({true, false}), make({true, true})};
+  return shapes[(options.ordered ? 2 : 0) + (options.history ? 1 : 0)];
 }
 
 // A new table would start its tokens again, so the table is protected from deletion.
@@ -139,7 +172,8 @@ const TableShape& LocksShape() {
 void OpenTableAsync(OpenedTable unopened, const TableShape& shape, bool may_create,
                     Callback<OpenedTable> done) {
   const model::TableSchema* const table = FindActiveTable(unopened.runtime(), unopened.name());
-  if (table != nullptr) return done(OpenedAs(unopened, *table, shape));
+  if (table != nullptr && !LacksStream(*table, shape))
+    return done(OpenedAs(unopened, *table, shape));
   std::make_shared<TableOpening>(std::move(unopened), shape, may_create, std::move(done))->Start();
 }
 

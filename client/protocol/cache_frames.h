@@ -31,6 +31,8 @@ inline constexpr size_t kClientNameBytesMax = 128;
 
 // A larger page of a query gets no grant, because it would delay the invalidations behind it.
 inline constexpr size_t kCachedPageBytesMax = 256 << 10;
+// A report of hits names at most this many keys.
+inline constexpr size_t kReportedKeysMax = 16;
 
 inline constexpr absl::string_view kCacheSessionMethod = "/ringleader.cache.v1.Cache/Session";
 inline constexpr absl::string_view kCacheRelayMethod = "/ringleader.cache.v1.Cache/Relay";

@@ -7,6 +7,7 @@
 #include "common/base/status.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
+#include "model/bucket_keys.h"
 #include "model/codec/key_codec.h"
 #include "model/error.h"
 #include "model/expression/key_condition.h"
@@ -188,6 +189,8 @@ absl::StatusOr<std::optional<model::Token>> TokenOfRequest(const data::v1::Reque
       return std::make_optional(token);
     }
     case data::v1::Request::kQuery: {
+      if (key_value::IsHashedPrefixQuery(request))
+        return std::optional(request.query().prefix().first_token());
       ASSIGN_OR_RETURN(const model::Token token, TokenOfQuery(request.query(), schema));
       return std::make_optional(token);
     }

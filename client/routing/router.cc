@@ -35,7 +35,7 @@ bool SettlesEarlierAttempts(data::v1::Error error) {
 // The request names its tables by their ids once it has been sent.
 void AddIncarnations(const data::v1::Request& request, uint64_t formation,
                      data::v1::Response& response) {
-  if (request.has_get() && response.found())
+  if ((request.has_get() && response.found()) || request.query().has_prefix())
     response.set_incarnation(TableIncarnation(formation, request.table_id()));
   const auto& gets = request.transact_get().gets();
   for (int i = 0; i < std::min(gets.size(), response.results_size()); ++i)

@@ -15,6 +15,7 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "common/process/features.h"
 #include "model/codec/index_codec.h"
 #include "model/codec/key_codec.h"
 #include "model/error_cause.h"
@@ -205,6 +206,12 @@ bool Router::ResolveTable(Operation& operation) {
     return true;
   }
   if (IsTransaction(request)) return ResolveActions(operation);
+  // The caller may have the right to this prefix alone, and a node of 0.13 would return all keys.
+  if (request.read_changes().has_prefix() &&
+      !HasFeature(map_.cluster_version(), feature::kPrefixes)) {
+    FinishWith(operation, data::v1::ERROR_UNAVAILABLE, "The cluster has no feeds of prefixes yet");
+    return false;
+  }
   if (request.has_read_changes() || (request.has_internal() && options_.sends_internal)) {
     operation.token =
         request.has_internal() ? request.internal().token() : request.read_changes().first_token();

@@ -16,6 +16,7 @@ namespace {
 
 // An entry takes about 256 bytes or more, so most have a slot of their own.
 constexpr uint64_t kCacheBytesPerSlot = 128;
+constexpr size_t kHitEntriesMax = 4096;
 
 static_assert(kSleepMinNs == kSleepMin.count() && kSleepUncountedNs == kSleepUncounted.count());
 static_assert(kHitsMax == client::ItemCache::kHitsMax);
@@ -53,6 +54,7 @@ absl::StatusOr<std::unique_ptr<Writer>> Writer::Create(uint64_t cache_bytes, uin
   const ClockOffsets offsets = OwnClockOffsets();
   std::memcpy(board.clock_offsets(), offsets.text, sizeof(offsets.text));
   *board.wall_offset_ns() = WallOffsetNs();
+  *board.samples_slots() = 1;
   return std::unique_ptr<Writer>(new Writer(file, board));
 }
 
@@ -80,6 +82,7 @@ std::optional<Claim> Writer::ClaimOf(const client::ItemCache::Loan& loan) {
   }
   Publish(*loan.deadline, found->second);
   const uint32_t slot = SlotOf(loan.hash);
+  hashes_[slot] = loan.hash;
   return Claim{slot, found->second, std::atomic_ref(board_.generations()[slot]).load()};
 }
 
@@ -94,7 +97,9 @@ void Writer::CollectHits() {
   uint64_t hits = 0;
   for (uint32_t number = 0; number < kCounters; ++number) {
     const uint64_t counted = std::atomic_ref(*board_.counter(number)).exchange(0);
-    if (counted != 0) DivideHits(number, counted);
+    if (counted == 0) continue;
+    DivideHits(number, counted);
+    DivideAmongEntries(number, counted);
     hits += counted;
   }
   if (hits == 0) return;
@@ -116,6 +121,21 @@ void Writer::DivideHits(uint32_t counter, uint64_t hits) {
     const uint64_t share = (hits + (collected_.all + i) % sampled.size()) / sampled.size();
     if (sampled[i] != 0) collected_.by_table[sampled[i]] += share;
   }
+}
+
+// The hits of pages, and of entries that have left their cache, are never taken.
+void Writer::DivideAmongEntries(uint32_t counter, uint64_t hits) {
+  if (entry_hits_.size() > kHitEntriesMax) entry_hits_.clear();
+  const uint64_t samples = std::min<uint64_t>(hits, kSlotSamples);
+  for (uint32_t place = 0; place < samples; ++place) {
+    const size_t sample = std::atomic_ref(board_.slot_samples(counter)[place]).exchange(0);
+    if (sample != 0 && sample <= hashes_.size()) entry_hits_[hashes_[sample - 1]] += hits / samples;
+  }
+}
+
+void Writer::TakeEntryHits(absl::FunctionRef<void(std::map<uint64_t, uint64_t>&)> take) {
+  MutexLock lock(mutex_);
+  take(entry_hits_);
 }
 
 Writer::Hits Writer::TakeAllHits() {

@@ -59,19 +59,23 @@ class Writer final : public client::ItemCache::Borrowers {
   };
   // Returns the hits of all applications since the previous call.
   Hits TakeAllHits();
+  // Passes the estimated hits of entries to `take`, by their hashes. It erases those of its cache.
+  void TakeEntryHits(absl::FunctionRef<void(std::map<uint64_t, uint64_t>&)> take);
 
   void Recall(uint64_t hash) override;
   void RecallRevoked() override { PublishDeadlines(); }
   int TakeHits(uint64_t hash) override;
 
  private:
-  Writer(int descriptor, Board& board) : descriptor_(descriptor), board_(board) {}
+  Writer(int descriptor, Board& board)
+      : descriptor_(descriptor), board_(board), hashes_(board.slots) {}
 
   uint32_t SlotOf(uint64_t hash) const {
-    return static_cast<uint32_t>(hash % board_.entry_slots());
+    return static_cast<uint32_t>(hash % (board_.entry_slots() - kReservedSlots));
   }
   void CollectHits() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void DivideHits(uint32_t counter, uint64_t hits) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void DivideAmongEntries(uint32_t counter, uint64_t hits) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Publish(const client::GrantDeadline& deadline, uint32_t place)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
@@ -86,6 +90,8 @@ class Writer final : public client::ItemCache::Borrowers {
   std::vector<uint64_t> tables_ ABSL_GUARDED_BY(mutex_);  // of each place that was used; 0: any
   std::vector<uint32_t> free_places_ ABSL_GUARDED_BY(mutex_);
   Hits collected_ ABSL_GUARDED_BY(mutex_);
+  std::vector<uint64_t> hashes_ ABSL_GUARDED_BY(mutex_);  // of the latest claim of each slot
+  std::map<uint64_t, uint64_t> entry_hits_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace ringleader::board

@@ -8,14 +8,15 @@
 #include "client/calls/client_request.h"
 #include "client/key_value/bucket_calls.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/key_keeper.h"
+#include "client/key_value/prefixes/prefix_pages.h"
 #include "gateway/key_value/methods.h"
 #include "gateway/workers/buffer_limits.h"
 
 namespace ringleader::gateway {
 namespace {
 
+using key_value::SetValue;
 using std::chrono::milliseconds;
 
 // Runs `method` with the request's bucket, and keeps the request until then.
@@ -25,19 +26,6 @@ void InBucketOf(const CallPointer& call, Request request, Method method) {
   call->OpenBucket(name, [given = std::move(request), method](const OpenedTable& bucket) mutable {
     method(bucket, given);
   });
-}
-
-absl::Status CheckBatchSize(int keys) {
-  if (keys <= static_cast<int>(key_value::kTransactionKeysMax)) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("the call has ", keys, " keys; the limit is ", key_value::kTransactionKeysMax));
-}
-
-void SetValue(std::optional<BucketEntry> entry, kv::v1::Value& value) {
-  if (!entry.has_value()) return;
-  value.set_found(true);
-  value.set_value(std::move(entry->value));
-  value.set_version(entry->version.number());
 }
 
 void ReadValue(const OpenedTable& bucket, const std::string& key,
@@ -105,27 +93,6 @@ class BatchRead : public std::enable_shared_from_this<BatchRead> {
   bool is_sending_ = false;
 };
 
-absl::StatusOr<BucketTransaction> TransactionOf(ServedCall& call, const OpenedTable& bucket,
-                                                const kv::v1::CommitRequest& request) {
-  BucketTransaction transaction = bucket.NewTransaction();
-  for (const kv::v1::Condition& condition : request.conditions()) {
-    if (condition.test_case() == kv::v1::Condition::TEST_NOT_SET)
-      return absl::InvalidArgumentError("a condition needs `version` or `exists`");
-    condition.exists()
-        ? transaction.IfPresent(condition.key())
-        : transaction.IfVersion(condition.key(), ReadVersion::FromNumber(condition.version()));
-  }
-  for (const kv::v1::Write& write : request.writes()) {
-    write.remove() ? transaction.Delete(write.key())
-                   : transaction.Put(write.key(), write.value(), milliseconds(write.ttl_ms()));
-  }
-  for (const kv::v1::Holding& lock : request.locks()) {
-    ASSIGN_OR_RETURN(const key_value::LockHolding holding, HoldingOf(call, lock));
-    transaction.Add(holding.Check());
-  }
-  return transaction;
-}
-
 // A definite error says that nothing was written, so every write must have it.
 absl::Status OutcomeOfBatch(const std::vector<absl::Status>& results) {
   const auto failed = std::ranges::find_if_not(results, &absl::Status::ok);
@@ -144,6 +111,9 @@ void WriteBatch(const CallPointer& call, const OpenedTable& bucket,
     valid.Update(key_value::CheckBucketKey(bucket, write.key()));
     valid.Update(key_value::CheckBucketValue(write.value(), milliseconds(write.ttl_ms())));
     valid.Update(key_value::CheckExpires(bucket, milliseconds(write.ttl_ms())));
+    if (write.has_increment() || !write.bucket().empty())
+      valid.Update(
+          key_value::InvalidForBucket("only Commit takes `increment` and `bucket` in a write"));
     last[write.key()] = &write;
   }
   if (!valid.ok()) return call->Finish(key_value::InBucket(bucket, valid));
@@ -159,11 +129,21 @@ void WriteBatch(const CallPointer& call, const OpenedTable& bucket,
 
 }  // namespace
 
+absl::Status CheckBatchSize(int keys) {
+  if (keys <= static_cast<int>(key_value::kTransactionKeysMax)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("the call has ", keys, " keys; the limit is ", key_value::kTransactionKeysMax));
+}
+
 void Serve(const CallPointer& call, kv::v1::OpenBucketRequest request) {
-  call->OpenTable(request.bucket(), key_value::BucketShape(request.ordered()),
+  call->OpenTable(request.bucket(), key_value::BucketShape({request.ordered(), request.history()}),
                   !request.must_exist(), [call](const OpenedTable& bucket) {
+                    const client::MapTable* const table =
+                        call->runtime().router().map().FindTable(bucket.name());
                     kv::v1::OpenBucketResponse response;
                     response.set_ordered(bucket.is_ordered());
+                    response.set_history(table != nullptr &&
+                                         table->schema.stream.view == StreamView::kNewAndOldImages);
                     call->Reply(response);
                   });
 }
@@ -184,6 +164,25 @@ void Serve(const CallPointer& call, kv::v1::BatchGetRequest request) {
     return call->Finish(valid);
   InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& get) {
     std::make_shared<BatchRead>(call, bucket, get)->SendMore();
+  });
+}
+
+void Serve(const CallPointer& call, kv::v1::PageRequest request) {
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& asked) {
+    BucketPageOptions options{.after = asked.after(), .reverse = asked.reverse()};
+    if (asked.limit() != 0) options.limit = asked.limit();
+    key_value::ReadBucketPage(bucket, asked.prefix(), options)
+        .OnReady([call](absl::StatusOr<BucketPage> page) {
+          if (!page.ok()) return call->Finish(page.status());
+          kv::v1::PageResponse response;
+          for (auto& [key, entry] : page->entries) {
+            kv::v1::Entry& added = *response.add_entries();
+            added.set_key(std::move(key));
+            key_value::SetEntry(std::move(entry), added);
+          }
+          response.set_next(page->next);
+          call->Reply(response);
+        });
   });
 }
 
@@ -213,10 +212,11 @@ void Serve(const CallPointer& call, kv::v1::IncrementRequest request) {
   InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& add) {
     key_value::IncrementKey(bucket, add.key(), add.has_by() ? add.by() : 1,
                             milliseconds(add.ttl_ms()))
-        .OnReady([call](const absl::StatusOr<int64_t>& sum) {
+        .OnReady([call](const absl::StatusOr<BucketCounter>& sum) {
           if (!sum.ok()) return call->Finish(sum.status());
           kv::v1::IncrementResponse response;
-          response.set_value(*sum);
+          response.set_value(sum->value);
+          response.set_expires_at_ms(key_value::MillisOfExpiry(sum->expires_at));
           call->Reply(response);
         });
   });
@@ -230,20 +230,26 @@ void Serve(const CallPointer& call, kv::v1::TouchRequest request) {
   });
 }
 
-void Serve(const CallPointer& call, kv::v1::CommitRequest request) {
-  const int keys =
-      std::max({request.conditions_size(), request.writes_size(), request.locks_size()});
-  if (const absl::Status valid = CheckBatchSize(keys); !valid.ok()) return call->Finish(valid);
+void Serve(const CallPointer& call, kv::v1::UpdateRequest request) {
+  if (!request.has_value() && !request.remove() && !request.give_up())
+    return call->Finish(
+        absl::InvalidArgumentError("an update needs `value`, `remove` or `give_up`"));
   call->NameBy(request);
-  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, const auto& commit) {
-    const absl::StatusOr<BucketTransaction> transaction = TransactionOf(*call, bucket, commit);
-    if (!transaction.ok()) return call->Finish(transaction.status());
-    transaction->CommitAsync().OnReady(
-        [call, name = bucket.name(), has_locks = !commit.locks().empty()](absl::Status status) {
-          if (has_locks && KindOf(status) == ErrorKind::kTableNotFound &&
-              call->runtime().router().map().FindTable(name) != nullptr)
-            status = absl::FailedPreconditionError("the table of a lock does not exist");
-          call->Finish(status);
+  InBucketOf(call, std::move(request), [call](const OpenedTable& bucket, auto& update) {
+    key_value::UpdateStep step{.version = ReadVersion::FromNumber(update.if_version()),
+                               .gives_up = update.give_up(),
+                               .ttl = milliseconds(update.ttl_ms()),
+                               .ticket = update.ticket()};
+    if (update.has_value()) step.value = std::move(*update.mutable_value());
+    key_value::TryUpdate(bucket, update.key(), std::move(step))
+        .OnReady([call](absl::StatusOr<key_value::UpdateOutcome> outcome) {
+          if (!outcome.ok()) return call->Finish(outcome.status());
+          kv::v1::UpdateResponse response;
+          response.set_applied(outcome->is_applied);
+          if (!outcome->is_applied)
+            SetValue(std::move(outcome->current), *response.mutable_current());
+          response.set_ticket(outcome->ticket);
+          call->Reply(response);
         });
   });
 }

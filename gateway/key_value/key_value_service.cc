@@ -26,7 +26,7 @@ constexpr size_t kCallsPerWorkerTurn = 32;
 struct ParsedCall {
   ServedCall::Serve serve;
   std::string table;
-  std::optional<uint32_t> subject;  // the hash of what a stream follows
+  std::optional<uint32_t> subject;  // the hash of what a stream follows, or of a listed state
 };
 
 template <typename Request>
@@ -34,6 +34,8 @@ std::optional<uint32_t> SubjectOf(const Request& request) {
   if constexpr (std::is_same_v<Request, kv::v1::WatchRequest>) return crc32c::Value(request.key());
   if constexpr (std::is_same_v<Request, kv::v1::WatchPrefixRequest>)
     return crc32c::Value(request.bucket());
+  if constexpr (std::is_same_v<Request, kv::v1::ListRequest>)
+    return crc32c::Extend(crc32c::Value(request.bucket()), request.prefix());
   // A release may pass the lock to a waiter of its shard.
   if constexpr (std::is_same_v<Request, kv::v1::UnlockRequest>)
     return crc32c::Value(request.holding().lock().name());
@@ -43,7 +45,9 @@ std::optional<uint32_t> SubjectOf(const Request& request) {
 
 template <typename Request>
 absl::string_view TableNamedBy(const Request& request) {
-  if constexpr (requires { request.bucket(); }) {
+  if constexpr (std::is_same_v<Request, kv::v1::CommitRequest>) {
+    return BucketOfCommit(request);
+  } else if constexpr (requires { request.bucket(); }) {
     return request.bucket();
   } else if constexpr (requires { request.holding(); }) {
     return TableOfLock(request.holding().lock());
@@ -76,16 +80,19 @@ constexpr auto kKeyValueMethods = std::to_array<KeyValueMethod>({
     {"Get", ServedCall::kRead, &ParseCall<kv::v1::GetRequest>, true},
     {"BatchGet", ServedCall::kRead, &ParseCall<kv::v1::BatchGetRequest>},
     {"List", ServedCall::kRead, &ParseCall<kv::v1::ListRequest>},
+    {"Page", ServedCall::kRead, &ParseCall<kv::v1::PageRequest>},
     {"Put", ServedCall::kWrite, &ParseCall<kv::v1::PutRequest>, true},
     {"Delete", ServedCall::kWrite, &ParseCall<kv::v1::DeleteRequest>, true},
     {"Increment", ServedCall::kWrite, &ParseCall<kv::v1::IncrementRequest>, true},
     {"Touch", ServedCall::kWrite, &ParseCall<kv::v1::TouchRequest>, true},
+    {"Update", ServedCall::kWrite, &ParseCall<kv::v1::UpdateRequest>},
     {"Commit", ServedCall::kWrite, &ParseCall<kv::v1::CommitRequest>},
     {"BatchWrite", ServedCall::kWrite, &ParseCall<kv::v1::BatchWriteRequest>},
     {"DeletePrefix", ServedCall::kWrite, &ParseCall<kv::v1::DeletePrefixRequest>},
     {"Keep", ServedCall::kWrite, &ParseCall<kv::v1::KeepRequest>},
     {"Watch", ServedCall::kStream, &ParseCall<kv::v1::WatchRequest>},
     {"WatchPrefix", ServedCall::kStream, &ParseCall<kv::v1::WatchPrefixRequest>},
+    {"Changes", ServedCall::kStream, &ParseCall<kv::v1::ChangesRequest>},
     {"Lock", ServedCall::kStream, &ParseCall<kv::v1::LockRequest>},
     {"Renew", ServedCall::kWrite, &ParseCall<kv::v1::RenewRequest>},
     {"Unlock", ServedCall::kWrite, &ParseCall<kv::v1::UnlockRequest>},
@@ -148,7 +155,7 @@ class KeyValueService::Handler : public CallHandler {
         .table = std::move(parsed->table),
         .body_bytes = message.size(),
         .is_patient = true,
-        .has_pages = method.name == "BatchGet" || method.name == "List"};
+        .has_pages = method.name == "BatchGet" || method.name == "List" || method.name == "Page"};
     // A waiter must still leave its lock's queue after its stream has ended.
     if (start_.kind != ServedCall::kStream) {
       arrival.has_left = has_left_;
@@ -281,7 +288,8 @@ void KeyValueService::Leave(const std::function<void()>& left) {
 
 void KeyValueService::Collect(MetricSink& sink) const {
   parts_.state->metrics.Collect(sink);
-  sink.Gauge("ringleader_kv_streams", "Open watches and waits for locks of the key-value service.",
+  sink.Gauge("ringleader_kv_streams",
+             "Open watches, feeds and waits for locks of the key-value service.",
              static_cast<double>(parts_.state->streams));
   sink.Counter("ringleader_kv_locks_lost_total",
                "Releases through the key-value service of locks that were broken or taken over.",

@@ -48,4 +48,14 @@ void KeyValueShard::Execute(const GatewayCall& call, data::v1::Request request,
                });
 }
 
+void KeyValueShard::Execute(data::v1::Request request, client::ResponseCallback done) {
+  is_closed_ ? done(ShardHasClosed()) : path_.Execute(std::move(request), std::move(done));
+}
+
+void KeyValueShard::CallOnTable(absl::string_view method, const std::string& /*table*/,
+                                bool /*sets_expiry*/, const google::protobuf::MessageLite& request,
+                                Callback<coordinator::v1::TableResponse> done) {
+  path_.admin().Call(method, request, path_.router().options().timeout, std::move(done));
+}
+
 }  // namespace ringleader::gateway

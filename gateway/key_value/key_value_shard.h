@@ -11,23 +11,31 @@
 #include <memory>
 #include <utility>
 
-#include "client/key_value/key_value_runtime.h"
+#include "client/key_value/opened_table.h"
 #include "gateway/calls/gateway_call.h"
 #include "gateway/key_value/key_value_service.h"
 #include "gateway/key_value/lock_waiters.h"
 
 namespace ringleader::gateway {
 
-class KeyValueShard {
+class KeyValueShard final : private client::BucketSender {
  public:
   KeyValueShard(const KeyValueParts& parts, DataPath& path,
                 std::shared_ptr<flow::ByteBudget> budget, uint64_t seed);
-  ~KeyValueShard();
+  ~KeyValueShard() override;
   KeyValueShard(const KeyValueShard&) = delete;
   KeyValueShard& operator=(const KeyValueShard&) = delete;
 
   // The response to a get has its table's incarnation. `done` may run before this returns.
   void Execute(const GatewayCall& call, data::v1::Request request, client::ResponseCallback done);
+  // Returns the bucket with a way to it that belongs to no call, and so checks no permission. It is
+  // for a read that outlasts a call or its deadline, after ServedCall::MayContinue.
+  key_value::OpenedTable Unchecked(const key_value::OpenedTable& bucket) {
+    return {{std::shared_ptr<void>(), static_cast<BucketSender*>(this)},
+            *runtime_,
+            bucket.name(),
+            bucket.is_ordered()};
+  }
   void Post(Task task) { path_.executor().Post(std::move(task)); }
 
   const KeyValueParts& parts() const { return parts_; }
@@ -37,6 +45,11 @@ class KeyValueShard {
   key_value::Runtime& runtime() const { return *runtime_; }
 
  private:
+  void Execute(data::v1::Request request, client::ResponseCallback done) override;
+  void CallOnTable(absl::string_view method, const std::string& table, bool sets_expiry,
+                   const google::protobuf::MessageLite& request,
+                   Callback<coordinator::v1::TableResponse> done) override;
+
   const KeyValueParts& parts_;
   DataPath& path_;
   const std::shared_ptr<key_value::Runtime> runtime_;

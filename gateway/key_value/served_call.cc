@@ -160,18 +160,19 @@ void ServedCall::OpenTable(absl::string_view name, const key_value::TableShape& 
 }
 
 void ServedCall::OpenBucket(absl::string_view name, Opened then) {
-  OpenTable(name, key_value::BucketShape(/*must_be_ordered=*/false), /*may_create=*/false,
-            std::move(then));
+  OpenTable(name, key_value::BucketShape(), /*may_create=*/false, std::move(then));
 }
 
-absl::StatusOr<access::AuditEvent> ServedCall::AuthorizeCreation(const std::string& table,
-                                                                 bool sets_expiry) const {
+absl::StatusOr<access::AuditEvent> ServedCall::AuthorizeChange(absl::string_view method,
+                                                               const std::string& table,
+                                                               bool sets_expiry) const {
   access::Authorizer& authorizer = start_.guard->authorizer();
   ASSIGN_OR_RETURN(const access::CallerPtr caller, start_.guard->Authenticate(kDataAction));
-  const access::AuditEvent event{
-      .caller = caller, .action = "dynamodb:CreateTable", .resource = access::TableResource(table)};
+  const access::AuditEvent event{.caller = caller,
+                                 .action = absl::StrCat("dynamodb:", method),
+                                 .resource = access::TableResource(table)};
   RETURN_IF_ERROR(AuthorizeEvent(&authorizer, event));
-  if (sets_expiry)
+  if (sets_expiry && method == "CreateTable")
     RETURN_IF_ERROR(authorizer.Authorize(caller, "dynamodb:UpdateTimeToLive", event.resource));
   return event;
 }
@@ -182,7 +183,7 @@ void ServedCall::CallOnTable(absl::string_view method, const std::string& table,
                              Callback<coordinator::v1::TableResponse> done) {
   using Answer = absl::StatusOr<coordinator::v1::TableResponse>;
   if (start_.guard != nullptr && method != "DescribeTable") {
-    absl::StatusOr<access::AuditEvent> event = AuthorizeCreation(table, sets_expiry);
+    absl::StatusOr<access::AuditEvent> event = AuthorizeChange(method, table, sets_expiry);
     if (!event.ok()) return done(LibraryErrorOf(event.status()));
     done = [&trail = start_.guard->authorizer().trail(), own = runtime().shared_from_this(),
             change = *std::move(event), reply = std::move(done)](const Answer& answer) mutable {
@@ -198,8 +199,9 @@ void ServedCall::CallOnTable(absl::string_view method, const std::string& table,
 
 // Only reads have large responses, so the caller can repeat a refused one. A large response counts
 // until its call has ended, because the caller may not read it.
-void ServedCall::Reply(const google::protobuf::MessageLite& response) {
+void ServedCall::Reply(const google::protobuf::MessageLite& response, absl::StatusCode outcome) {
   if (has_ended_) return;
+  if (outcome != absl::StatusCode::kOk) Count(outcome);
   const size_t bytes = response.ByteSizeLong();
   if (bytes > kSmallMessageBytesMax) {
     if (!reader_.MakeRoom())

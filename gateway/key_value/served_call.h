@@ -60,7 +60,9 @@ class ServedCall final : public client::BucketSender,
                    Callback<coordinator::v1::TableResponse> done) override;
 
   // These end the call. An error is the library's or gRPC's, and OK sends an empty response.
-  void Reply(const google::protobuf::MessageLite& response);
+  // The metrics count a response as `outcome`.
+  void Reply(const google::protobuf::MessageLite& response,
+             absl::StatusCode outcome = absl::StatusCode::kOk);
   void Finish(const absl::Status& status);
   // Returns a callback for Finish.
   auto Finisher() {
@@ -97,8 +99,9 @@ class ServedCall final : public client::BucketSender,
   void SetId(absl::string_view identity, uint32_t attempt, bool is_batch);
   void NameWrite(data::v1::Request& write);
   absl::Status AuthorizeSharedRead(const data::v1::Request& read, bool reveals);
-  absl::StatusOr<access::AuditEvent> AuthorizeCreation(const std::string& table,
-                                                       bool sets_expiry) const;
+  absl::StatusOr<access::AuditEvent> AuthorizeChange(absl::string_view method,
+                                                     const std::string& table,
+                                                     bool sets_expiry) const;
   void CountUnread();
   void End(const absl::Status& status, uint64_t response_bytes = 0);
   absl::Status Refusal() const;

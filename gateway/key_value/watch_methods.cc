@@ -5,8 +5,8 @@
 
 #include "client/calls/client_request.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/locks/lock_records.h"
+#include "client/key_value/prefixes/bucket_prefix.h"
 #include "gateway/key_value/methods.h"
 #include "gateway/key_value/prefix_backlog.h"
 
@@ -69,7 +69,7 @@ class WatchStream {
 template <typename Response>
 class ItemStream final : public WatchStream {
  public:
-  using Convert = absl::StatusOr<Response> (*)(const Snapshot&);
+  using Convert = absl::StatusOr<Response> (*)(const Snapshot&, const Clock&);
 
   ItemStream(CallPointer call, data::v1::Request read, bool wants_heartbeats, Convert convert)
       : WatchStream(std::move(call), std::move(read), wants_heartbeats), convert_(convert) {}
@@ -81,7 +81,7 @@ class ItemStream final : public WatchStream {
   bool HasNews() const override { return is_unsent_; }
   void SendNews() override {
     is_unsent_ = false;
-    const absl::StatusOr<Response> response = convert_(*seen_);
+    const absl::StatusOr<Response> response = convert_(*seen_, call().runtime().clock());
     if (!response.ok()) return call().Finish(response.status());
     if (std::exchange(sent_, IdentityOf(*response)) != IdentityOf(*response))
       call().Send(*response);
@@ -117,18 +117,17 @@ class PrefixStream final : public WatchStream {
   PrefixBacklog backlog_;
 };
 
-absl::StatusOr<kv::v1::WatchResponse> StateOfKey(const Snapshot& item) {
+absl::StatusOr<kv::v1::WatchResponse> StateOfKey(const Snapshot& item, const Clock& clock) {
   kv::v1::WatchResponse response;
   kv::v1::Value& value = *response.mutable_state();
   if (item.items.empty()) return response;
   Item copy = item.items.front();
-  value.set_found(true);
-  value.set_value(key_value::TakeBucketValue(copy));
-  value.set_version(item.version.number());
+  key_value::SetValue(key_value::TakeBucketEntry(copy, item.version, clock), value);
   return response;
 }
 
-absl::StatusOr<kv::v1::WatchLockResponse> HolderOfLock(const Snapshot& item) {
+absl::StatusOr<kv::v1::WatchLockResponse> HolderOfLock(const Snapshot& item,
+                                                       const Clock& /*clock*/) {
   kv::v1::WatchLockResponse response;
   kv::v1::Holder& holder = *response.mutable_state();
   if (item.items.empty()) return response;
@@ -155,9 +154,9 @@ void Serve(const CallPointer& call, kv::v1::WatchRequest request) {
 
 void Serve(const CallPointer& call, kv::v1::WatchPrefixRequest request) {
   call->OpenBucket(request.bucket(), [call, request](const OpenedTable& bucket) {
-    const auto query = key_value::WatchedPrefix(bucket, request.prefix());
-    if (!query.ok()) return call->Finish(key_value::InBucket(bucket, query.status()));
-    WatchStream::Start(std::make_shared<PrefixStream>(call, *query, request.heartbeats()),
+    const auto prefix = key_value::BucketPrefix::Of(bucket, request.prefix());
+    if (!prefix.ok()) return call->Finish(prefix.status());
+    WatchStream::Start(std::make_shared<PrefixStream>(call, prefix->Query(), request.heartbeats()),
                        key_value::WatchKeyOfPrefix(bucket.name(), request.prefix()));
   });
 }

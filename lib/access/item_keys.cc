@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/strip.h"
 #include "common/base/status.h"
+#include "model/bucket_keys.h"
 #include "model/expression/condition.h"
 #include "model/expression/projection.h"
 #include "model/expression/update.h"
@@ -104,11 +105,46 @@ void AddLeadingKey(const model::AttributeValue& value, policy::Context& context)
   }
 }
 
+bool HasBucketKey(const v1::Catalog::Keys& keys, bool is_ordered) {
+  const auto is_only = [](const auto& names, absl::string_view name) {
+    return names.size() == 1 && names[0] == name;
+  };
+  if (!keys.index().empty()) return false;
+  return is_ordered ? is_only(keys.partition(), key_value::kBucketPartition) &&
+                          is_only(keys.sort(), key_value::kBucketKey)
+                    : is_only(keys.partition(), key_value::kBucketKey) && keys.sort().empty();
+}
+
+// All keys of an ordered bucket share this partition key, so their own keys are the leading ones.
+bool NamesOrderedBucket(const model::AttributeValue& partition, const v1::Catalog::Keys& keys) {
+  return partition.is_string() && partition.string() == key_value::kBucketPartitionValue &&
+         HasBucketKey(keys, /*is_ordered=*/true);
+}
+
+// Returns false if the key condition does not select keys by their beginning.
+bool AddQueriedBucketKeys(const model::ConditionNode& node, policy::Context& context) {
+  using enum model::ConditionNode::Operator;
+  for (const model::ConditionNode& child : node.conditions) {
+    if (AddQueriedBucketKeys(child, context)) return true;
+  }
+  if ((node.op != kEqual && node.op != kBeginsWith) || !node.operands[0].is_path() ||
+      node.operands[0].path.front().name != key_value::kBucketKey)
+    return false;
+  const auto& value = node.operands[1].value;
+  if (value == nullptr || !value->is_string() ||
+      value->string().size() > model::kPartitionKeyBytesMax)
+    return false;
+  node.op == kEqual ? context.Add(Key::kLeadingKeys, value->string())
+                    : context.AddPrefix(Key::kLeadingKeys, value->string());
+  return true;
+}
+
 // A valid key or search condition is a conjunction with one equality for each partition key
 // attribute.
-void AddQueriedKeys(const model::ConditionNode& node, const v1::Catalog::Keys& keys,
-                    policy::Context& context) {
-  for (const model::ConditionNode& child : node.conditions) AddQueriedKeys(child, keys, context);
+void AddQueriedKeys(const model::ConditionNode& root, const model::ConditionNode& node,
+                    const v1::Catalog::Keys& keys, policy::Context& context) {
+  for (const model::ConditionNode& child : node.conditions)
+    AddQueriedKeys(root, child, keys, context);
   const auto is_partition_key = [&](const model::Operand& operand) {
     return operand.is_path() && std::find(keys.partition().begin(), keys.partition().end(),
                                           operand.path.front().name) != keys.partition().end();
@@ -116,8 +152,22 @@ void AddQueriedKeys(const model::ConditionNode& node, const v1::Catalog::Keys& k
   if (std::none_of(node.operands.begin(), node.operands.end(), is_partition_key)) return;
   if (node.op != model::ConditionNode::Operator::kEqual) return context.SetAll(Key::kLeadingKeys);
   for (const model::Operand& operand : node.operands) {
-    if (operand.value != nullptr) AddLeadingKey(*operand.value, context);
+    if (operand.value == nullptr) continue;
+    if (!NamesOrderedBucket(*operand.value, keys)) {
+      AddLeadingKey(*operand.value, context);
+    } else if (!AddQueriedBucketKeys(root, context)) {
+      context.AddPrefix(Key::kLeadingKeys, "");
+    }
   }
+}
+
+void AddPrefixOfBucket(const std::string& prefix, const v1::Catalog::Keys& keys,
+                       policy::Context& context) {
+  const bool is_bucket =
+      HasBucketKey(keys, /*is_ordered=*/false) || HasBucketKey(keys, /*is_ordered=*/true);
+  is_bucket&& prefix.size() <= model::kPartitionKeyBytesMax
+      ? context.AddPrefix(Key::kLeadingKeys, prefix)
+      : context.SetAll(Key::kLeadingKeys);
 }
 
 void AddValueNames(const model::UpdateValue& value, AttributeNames& names) {
@@ -142,7 +192,7 @@ absl::Status AddExpressions(const data::v1::Expressions& expressions, const v1::
     ASSIGN_OR_RETURN(const auto condition, model::Condition::Parse(*text, kind, &placeholders));
     for (const model::Path* path : condition.Paths()) names.insert(path->front().name);
     if (kind == ExpressionKind::kKeyCondition && context != nullptr) {
-      AddQueriedKeys(condition.root(), keys, *context);
+      AddQueriedKeys(condition.root(), condition.root(), keys, *context);
     }
   }
   if (!expressions.projection().empty()) {
@@ -172,7 +222,8 @@ void AddOptionKeys(const Request& request, policy::Context& context) {
     context.Add(Key::kReturnValues, std::string(absl::StripPrefix(name, "RETURN_VALUES_")));
   } else {
     context.Add(Key::kSelect, std::string(parts.select));
-    context.Add(Key::kFullTableScan, request.has_scan() ? "true" : "false");
+    context.Add(Key::kFullTableScan,
+                request.has_scan() || key_value::IsHashedPrefixQuery(request) ? "true" : "false");
   }
 }
 
@@ -192,9 +243,16 @@ absl::Status AddItemKeys(const Request& request, const v1::Catalog::Keys* keys,
     ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(*parts.item));
     for (const auto& [name, value] : item) names.emplace(name);
     for (const std::string& name : keys->partition()) {
-      if (const model::AttributeValue* value = item.Find(name)) AddLeadingKey(*value, context);
+      const model::AttributeValue* value = item.Find(name);
+      if (value != nullptr && NamesOrderedBucket(*value, *keys))
+        value = item.Find(key_value::kBucketKey);
+      if (value != nullptr) AddLeadingKey(*value, context);
     }
   }
+  if (request.query().has_prefix())
+    AddPrefixOfBucket(request.query().prefix().text(), *keys, context);
+  if (request.read_changes().has_prefix())
+    AddPrefixOfBucket(request.read_changes().prefix(), *keys, context);
   RETURN_IF_ERROR(
       AddExpressions(*parts.expressions, *keys, names, selects_by_key ? &context : nullptr));
   if (context.Find(Key::kLeadingKeys) == nullptr) context.SetAll(Key::kLeadingKeys);

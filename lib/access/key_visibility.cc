@@ -1,32 +1,20 @@
 #include "access/key_visibility.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "access/item_keys.h"
-#include "model/bucket_keys.h"
 
 namespace ringleader::access {
 namespace {
-
-// The subject of an ordered bucket has its sort key, and no leading key.
-bool MayShowSortKey(const v1::Catalog::Table* table) {
-  return table != nullptr && std::ranges::any_of(table->keys(), [](const v1::Catalog::Keys& keys) {
-           return keys.index().empty() &&
-                  std::ranges::count(keys.partition(), key_value::kBucketPartition) > 0 &&
-                  std::ranges::count(keys.sort(), key_value::kBucketKey) > 0;
-         });
-}
 
 bool MayReadSubject(const Caller& caller, int64_t now_s, const data::v1::Subject& subject) {
   const bool is_redis = subject.table_id() == 0;
   const policy::Key name = is_redis ? policy::Key::kRedisKey : policy::Key::kLeadingKeys;
   policy::Context context;
   const v1::Catalog::Table* const table = caller.snapshot()->catalog->FindTable(subject.table_id());
-  if (std::string key;
-      !subject.key_is_partial() && !MayShowSortKey(table) && absl::CUnescape(subject.key(), &key)) {
+  if (std::string key; !subject.key_is_partial() && absl::CUnescape(subject.key(), &key)) {
     context.Add(name, std::move(key));
   } else {
     context.SetAll(name);

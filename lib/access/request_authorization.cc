@@ -11,6 +11,7 @@
 #include "common/base/coding.h"
 #include "common/base/status.h"
 #include "common/crypto/digest.h"
+#include "model/bucket_keys.h"
 #include "model/error.h"
 #include "model/large_items.h"
 #include "model/table_schema.h"
@@ -29,6 +30,7 @@ absl::string_view ItemAction(const Request& request, absl::string_view operation
       if (operation == "BatchGetItem") return "dynamodb:BatchGetItem";
       return is_partiql ? "dynamodb:PartiQLSelect" : "dynamodb:GetItem";
     case Request::kQuery:
+      if (key_value::IsHashedPrefixQuery(request)) return "dynamodb:Scan";
       return is_partiql ? "dynamodb:PartiQLSelect" : "dynamodb:Query";
     case Request::kScan:
       return is_partiql ? "dynamodb:PartiQLSelect" : "dynamodb:Scan";
@@ -153,6 +155,11 @@ absl::Status AuthorizeActions(Authorizer& authorizer, const CallerPtr& caller,
     action.clear_session();
     RETURN_IF_ERROR(AuthorizeItem(authorizer, caller, action, api,
                                   api.operation.empty() ? native_name : api.operation));
+    if (action.reserving() == data::v1::RESERVING_NONE || !action.has_get()) continue;
+    // A reservation makes the key's writers wait.
+    Request update = action;
+    update.mutable_update()->set_key(action.get().key());
+    RETURN_IF_ERROR(AuthorizeItem(authorizer, caller, update, api, ""));
   }
   return absl::OkStatus();
 }
@@ -170,7 +177,8 @@ absl::Status AuthorizeStreamRead(Authorizer& authorizer, const CallerPtr& caller
       absl::StrCat("dynamodb:", api.operation.empty() ? "GetRecords" : api.operation);
   policy::Context context;
   AddOptionKeys(request, context);
-  RETURN_IF_ERROR(AddItemKeys(request, nullptr, context));
+  const v1::Catalog::Table* const table = snapshot.catalog->FindTable(read.table());
+  RETURN_IF_ERROR(AddItemKeys(request, read.has_prefix() ? KeysOf(table, "") : nullptr, context));
   RETURN_IF_ERROR(authorizer.Authorize(caller, action, StreamResource(*stream), std::move(context),
                                        /*is_data=*/true));
   if (snapshot.records->IsAudited(stream->table_name())) {

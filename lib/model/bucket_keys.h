@@ -9,6 +9,12 @@ inline constexpr const char* kBucketKey = "key";
 inline constexpr const char* kBucketPartition = "bucket";
 inline constexpr const char* kBucketPartitionValue = "keys";
 
+// Returns whether a data.v1.Request reads one partition's share of a prefix of a hashed bucket.
+template <typename Request>
+bool IsHashedPrefixQuery(const Request& request) {
+  return request.query().has_prefix() && request.query().expressions().key_condition().empty();
+}
+
 }  // namespace ringleader::key_value
 
 #endif  // RINGLEADER_MODEL_BUCKET_KEYS_H_

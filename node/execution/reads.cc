@@ -8,6 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
 #include "model/codec/key_codec.h"
 #include "model/error.h"
 #include "model/expression/key_condition.h"
@@ -36,6 +38,10 @@ struct PageRequest {
   bool wants_last_key = false;
   uint32_t limit = 0;
   size_t expression_bytes = 0;  // of what is evaluated for every item
+  size_t bytes_max = kPageBytesMax;
+  std::optional<model::KeyPrefix> prefix;
+  bool is_hashed = false;  // the prefix's keys are scattered over `keys`
+  std::string start_key;   // of a hashed prefix: the item that the page follows, or empty
 };
 
 absl::Status ParseFilterAndProjection(const data::v1::Expressions& expressions, PageRequest* page) {
@@ -132,12 +138,41 @@ absl::Status PrepareIndexQuery(const data::v1::Query& query, const TableInfo& ta
   return StartInIndex(query.exclusive_start_key(), &condition, page);
 }
 
+absl::Status PreparePrefix(const data::v1::Query& query, const TableInfo& table,
+                           PageRequest* page) {
+  const model::BucketKind kind = model::BucketKindOf(table.schema.key);
+  page->is_hashed = kind == model::BucketKind::kHashed;
+  if (kind == model::BucketKind::kNone || !query.index_name().empty() ||
+      !query.expressions().filter().empty() ||
+      query.expressions().key_condition().empty() != page->is_hashed) {
+    return model::ValidationError(
+        "A prefix needs a bucket, no index, no filter, and a key condition only if it is ordered");
+  }
+  page->prefix = model::KeyPrefix::Of(table.schema, query.prefix().text());
+  if (query.prefix().bytes_max() != 0)
+    page->bytes_max = std::min<size_t>(query.prefix().bytes_max(), kPageBytesMax);
+  return absl::OkStatus();
+}
+
+// The start key may belong to any partition.
+absl::Status PrepareHashedPrefix(const data::v1::Query& query, const TableInfo& table,
+                                 const model::TokenRange& range, PageRequest* page) {
+  RETURN_IF_ERROR(ParseFilterAndProjection(query.expressions(), page));
+  RETURN_IF_ERROR(CheckToken(query.prefix().first_token(), {range.first, range.first}));
+  page->keys = model::TableRange(table.schema.id, range);
+  if (query.exclusive_start_key().empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(page->start_key, ItemKeyOf(query.exclusive_start_key(), table, {}));
+  return absl::OkStatus();
+}
+
 absl::Status PrepareQuery(const data::v1::Query& query, const TableInfo& table,
                           const model::TokenRange& range, PageRequest* page) {
   ASSIGN_OR_RETURN(page->placeholders, MakePlaceholders(query.expressions()));
   page->backward = query.backward();
   page->count_only = query.count_only();
   page->limit = query.limit();
+  if (query.has_prefix()) RETURN_IF_ERROR(PreparePrefix(query, table, page));
+  if (page->is_hashed) return PrepareHashedPrefix(query, table, range, page);
   if (!query.index_name().empty()) return PrepareIndexQuery(query, table, range, page);
   ASSIGN_OR_RETURN(const model::KeyCondition condition,
                    model::KeyCondition::Parse(query.expressions().key_condition(), table.schema.key,
@@ -209,6 +244,7 @@ absl::Status AddItem(absl::string_view value, const PageRequest& page, Store& st
   if (page.filter.has_value() && !page.filter->Holds(&*item)) return absl::OkStatus();
   out->set_count(out->count() + 1);
   if (page.count_only) return absl::OkStatus();
+  if (page.prefix.has_value()) out->add_versions(stored.index);
   if (page.projection.has_value()) {
     out->add_items(model::EncodeItem(page.projection->Apply(*item)));
   } else if (fetches && page.index->all_attributes()) {
@@ -241,6 +277,12 @@ void SeekToFirst(const PageRequest& page, leveldb::Iterator& iterator) {
   iterator.Valid() ? iterator.Prev() : iterator.SeekToLast();
 }
 
+bool IsPageFull(const PageRequest& page, const data::v1::Page& out) {
+  return (page.limit != 0 && out.scanned_count() == page.limit) ||
+         out.scanned_count() * page.expression_bytes >= kPageWorkMax ||
+         PageBytes(out) >= page.bytes_max;
+}
+
 absl::StatusOr<data::v1::Response> ReadPage(const PageRequest& page, const TableInfo& table,
                                             bool fill_cache, Store& store) {
   data::v1::Response response;
@@ -258,10 +300,8 @@ absl::StatusOr<data::v1::Response> ReadPage(const PageRequest& page, const Table
   for (SeekToFirst(page, *iterator);
        iterator->Valid() && page.keys.Contains(ViewOf(iterator->key()));
        page.backward ? iterator->Prev() : iterator->Next()) {
-    const bool is_last = page.limit != 0 && out->scanned_count() + 1 == page.limit;
     RETURN_IF_ERROR(AddItem(ViewOf(iterator->value()), page, store, out));
-    const bool is_long = out->scanned_count() * page.expression_bytes >= kPageWorkMax;
-    if (is_last || is_long || PageBytes(*out) >= kPageBytesMax) {
+    if (IsPageFull(page, *out)) {
       ASSIGN_OR_RETURN(*out->mutable_last_evaluated_key(), key_from(key_source()));
       break;
     }
@@ -274,40 +314,108 @@ absl::StatusOr<data::v1::Response> ReadPage(const PageRequest& page, const Table
   return response;
 }
 
+// Returns the records of KeyOrder that a page of a hashed prefix reads.
+PageRequest RecordsOfPage(const PageRequest& page) {
+  PageRequest records{.keys = KeyOrderRange(*page.prefix), .backward = page.backward};
+  if (!page.start_key.empty()) StartAfter(KeyOrderKey(page.start_key), &records);
+  return records;
+}
+
+// The child of a split has the other child's records until it has swept them.
+absl::StatusOr<data::v1::Response> ReadSortedPage(const PageRequest& page, const TableInfo& table,
+                                                  Store& store) {
+  data::v1::Response response;
+  data::v1::Page& out = *response.mutable_page();
+  const PageRequest records = RecordsOfPage(page);
+  if (records.keys.empty()) return response;
+  const auto iterator = store.NewIterator(/*fill_cache=*/true, records.keys);
+  for (SeekToFirst(records, *iterator);
+       iterator->Valid() && records.keys.Contains(ViewOf(iterator->key()));
+       page.backward ? iterator->Prev() : iterator->Next()) {
+    const std::string key = ItemKeyOfOrder(ViewOf(iterator->key()));
+    if (!page.keys.Contains(key) && !MUTANT("child-lists-foreign-keys")) continue;
+    const absl::StatusOr<std::string> value = store.Get(key);
+    if (absl::IsNotFound(value.status())) continue;
+    RETURN_IF_ERROR(value.ok() ? AddItem(*value, page, store, &out) : value.status());
+    if (!IsPageFull(page, out)) continue;
+    ASSIGN_OR_RETURN(*out.mutable_last_evaluated_key(), KeyItem(key, table));
+    break;
+  }
+  RETURN_IF_ERROR(store.CheckIterator(*iterator));
+  return response;
+}
+
+PageRequest UnsortedPage(const data::v1::Query& query, PageRequest page) {
+  page.backward = false;
+  page.limit = 0;
+  const model::TokenRange rest{query.prefix().scan_from(), UINT64_MAX};
+  page.keys.start = std::max(page.keys.start, model::TableRange(page.prefix->table, rest).start);
+  return page;
+}
+
+// An item outside the prefix counts as scanned, so that the work of a page is bounded. A page ends
+// at a round token, which tells next to nothing about such an item's key.
+absl::StatusOr<data::v1::Response> ReadUnsortedPage(const PageRequest& page, Store& store) {
+  constexpr model::Token kRoundTokens = UINT64_MAX << 40;
+  data::v1::Response response;
+  data::v1::Page& out = *response.mutable_page();
+  out.set_is_unsorted(true);
+  if (page.keys.empty()) return response;
+  const auto iterator = store.NewIterator(/*fill_cache=*/false, page.keys);
+  model::Token previous = 0;
+  for (SeekToFirst(page, *iterator);
+       iterator->Valid() && page.keys.Contains(ViewOf(iterator->key())); iterator->Next()) {
+    const absl::string_view key = ViewOf(iterator->key());
+    const model::Token round = model::TokenInKey(key) & kRoundTokens;
+    if (std::exchange(previous, round) != round && IsPageFull(page, out)) {
+      out.set_scan_next(round);
+      break;
+    }
+    if (page.prefix->Contains(key)) {
+      RETURN_IF_ERROR(AddItem(ViewOf(iterator->value()), page, store, &out));
+    } else {
+      out.set_scanned_bytes(out.scanned_bytes() + key.size() + iterator->value().size());
+    }
+  }
+  RETURN_IF_ERROR(store.CheckIterator(*iterator));
+  return response;
+}
+
+absl::StatusOr<data::v1::Response> ReadQueryPage(const data::v1::Query& query, PageRequest page,
+                                                 const TableInfo& table, Store& store,
+                                                 const KeyOrder& order) {
+  if (!page.is_hashed) return ReadPage(page, table, /*fill_cache=*/true, store);
+  if (order.IsSorted(table.schema.id) && query.prefix().scan_from() == 0)
+    return ReadSortedPage(page, table, store);
+  RARE_BRANCH("prefix: a bucket is scanned until its keys are sorted");
+  return ReadUnsortedPage(UnsortedPage(query, std::move(page)), store);
+}
+
 // No cache keeps the response to a request with `wants_time`. That to a watch's fill stays right
 // for as long as its lease lasts.
 bool AsksForChanges(const data::v1::Request& request, const PageRequest& page) {
   return (request.wants_time() || request.awaits_write()) && request.query().has_since() &&
          !page.keys.empty() && request.query().exclusive_start_key().empty() &&
-         !page.index.has_value() && !page.filter.has_value() && !page.projection.has_value() &&
-         page.limit == 0 && !page.count_only;
+         request.query().prefix().scan_from() == 0 && !page.index.has_value() &&
+         !page.filter.has_value() && !page.projection.has_value() && page.limit == 0 &&
+         !page.count_only;
 }
 
 // A full page ends between two log entries, so that its position covers whole entries.
-absl::StatusOr<data::v1::Response> ReadChangedItems(const data::v1::ChangePosition& since,
-                                                    const PageRequest& page, const TableInfo& table,
-                                                    Store& store, RecentKeys& recent) {
-  const data::v1::ChangePosition position =
-      recent.Follow(page.keys.start, store.state().applied.last.index);
-  const std::optional<RecentKeys::Writes> writes = recent.After(page.keys.start, since);
-  data::v1::Response response;
-  if (!writes.has_value()) {
-    ASSIGN_OR_RETURN(response, ReadPage(page, table, /*fill_cache=*/true, store));
-  }
-  data::v1::Page& out = *response.mutable_page();
-  *out.mutable_position() = position;
-  if (!writes.has_value()) return response;
+absl::Status AddChangedItems(const RecentKeys::Writes& writes, const model::KeyPrefix& prefix,
+                             const PageRequest& page, const TableInfo& table, Store& store,
+                             data::v1::Page& out) {
   out.set_only_changes(true);
   std::set<absl::string_view> seen;
-  uint64_t last_index = since.index();
-  for (const auto& [index, key] : *writes) {
+  uint64_t last_index = 0;
+  for (const auto& [index, key] : writes) {
     if (index != last_index && PageBytes(out) >= kPageBytesMax) {
       out.set_more_changes(true);
       out.mutable_position()->set_index(last_index);
       break;
     }
     last_index = index;
-    if (!page.keys.Contains(key) || !seen.insert(key).second) continue;
+    if (!prefix.Contains(key) || !page.keys.Contains(key) || !seen.insert(key).second) continue;
     const absl::StatusOr<std::string> value = store.Get(key);
     if (absl::IsNotFound(value.status())) {
       ASSIGN_OR_RETURN(*out.add_deleted_keys(), KeyItem(key, table));
@@ -316,24 +424,48 @@ absl::StatusOr<data::v1::Response> ReadChangedItems(const data::v1::ChangePositi
       RETURN_IF_ERROR(value.ok() ? AddItem(*value, page, store, &out) : value.status());
     }
   }
+  return absl::OkStatus();
+}
+
+// A query with a position and no prefix follows its whole table.
+absl::StatusOr<data::v1::Response> ReadFollowed(const data::v1::Request& request, PageRequest page,
+                                                const TableInfo& table, Store& store,
+                                                const PrefixSources& sources) {
+  const data::v1::Query& query = request.query();
+  const model::KeyPrefix prefix = page.prefix.value_or(model::KeyPrefix{.table = table.schema.id});
+  data::v1::ChangePosition position;
+  position.set_index(store.state().applied.last.index);
+  if (query.has_since()) position = sources.recent.Follow(prefix, position.index());
+  const std::optional<RecentKeys::Writes> writes =
+      AsksForChanges(request, page) ? sources.recent.After(prefix, query.since()) : std::nullopt;
+  data::v1::Response response;
+  if (!writes.has_value()) {
+    ASSIGN_OR_RETURN(response, ReadQueryPage(query, std::move(page), table, store, sources.order));
+    *response.mutable_page()->mutable_position() = position;
+    return response;
+  }
+  *response.mutable_page()->mutable_position() = position;
+  RETURN_IF_ERROR(AddChangedItems(*writes, prefix, page, table, store, *response.mutable_page()));
   return response;
 }
 
-// Only the page that reaches the end of the partition has the stamp, so that a scan counts it once.
-absl::StatusOr<data::v1::Response> ScanWithStamp(const PageRequest& page, const TableInfo& table,
-                                                 Store& store, RecentKeys& recent) {
-  ASSIGN_OR_RETURN(data::v1::Response response, ReadPage(page, table, /*fill_cache=*/false, store));
-  data::v1::ChangePosition& position = *response.mutable_page()->mutable_position();
-  if (!response.page().last_evaluated_key().empty()) return response;
-  const auto passes_filter = [&](absl::string_view key) {
-    absl::StatusOr<model::DecodedKey> decoded = model::DecodeItemKey(key);
-    if (!decoded.ok() || !page.filter.has_value() || decoded->sort.has_value()) return true;
-    Item item;
-    item.Set(table.schema.key.partition.name, std::move(decoded->partition));
-    return page.filter->Holds(&item);
-  };
-  position.set_series(recent.StampOfTable(model::TableRange(table.schema.id, {}).start,
-                                          store.state().applied.last.index, passes_filter));
+absl::StatusOr<data::v1::Response> ReadPrefix(const data::v1::Request& request, PageRequest page,
+                                              const TableInfo& table, Store& store,
+                                              const PrefixSources& sources) {
+  const data::v1::Prefix& asked = request.query().prefix();
+  const model::Token last_token = page.is_hashed ? store.state().range->last : UINT64_MAX;
+  data::v1::Response response;
+  if (asked.purpose() == data::v1::Prefix::PURPOSE_READ) {
+    if (page.is_hashed && sources.may_sort) RETURN_IF_ERROR(sources.order.Begin(table.schema.id));
+    const bool is_sorted = !page.is_hashed || sources.order.IsSorted(table.schema.id);
+    if (asked.stream() != 0 && (!is_sorted || table.schema.stream.id < asked.stream()) &&
+        !MUTANT("feed-starts-before-history")) {
+      return ErrorResponse(data::v1::ERROR_UNAVAILABLE,
+                           "the partition is not ready for the bucket's feed yet");
+    }
+    ASSIGN_OR_RETURN(response, ReadFollowed(request, std::move(page), table, store, sources));
+  }
+  response.mutable_page()->set_last_token(last_token);
   return response;
 }
 
@@ -423,16 +555,30 @@ model::KeyRange ItemKeysOfRead(const data::v1::Request& request, const TableInfo
 
 Footprint FootprintOfPage(const data::v1::Request& request,
                           const std::shared_ptr<const TableInfo>& table,
-                          const model::TokenRange& range) {
+                          const model::TokenRange& range, const KeyOrder& order) {
   PageRequest page;
-  if (!PreparePage(request, *table, range, &page).ok()) return {};
-  if (AsksForChanges(request, page) && request.query().since().series() != 0) return {};
+  const data::v1::Query& query = request.query();
+  if (!PreparePage(request, *table, range, &page).ok() ||
+      query.prefix().purpose() != data::v1::Prefix::PURPOSE_READ ||
+      (AsksForChanges(request, page) && query.since().series() != 0))
+    return {};
+  if (page.is_hashed && order.IsSorted(table->schema.id) && query.prefix().scan_from() == 0) {
+    return {.page = RecordsOfPage(page).keys,
+            .backward = page.backward,
+            .fills_cache = true,
+            .records_max = page.limit,
+            .bytes_max = page.bytes_max + page.bytes_max / 4,
+            .referred_key = [](absl::string_view key, absl::string_view) {
+              return ItemKeyOfOrder(key);
+            }};
+  }
+  if (page.is_hashed) page = UnsortedPage(query, std::move(page));
   Footprint footprint{.page = std::move(page.keys),
                       .backward = page.backward,
                       .fills_cache = request.has_query(),
                       .records_max = page.limit};
   if (!page.index.has_value() || !page.index->fetches()) return footprint;
-  footprint.referred_key = [table](absl::string_view value) {
+  footprint.referred_key = [table](absl::string_view /*key*/, absl::string_view value) {
     const absl::StatusOr<Item> entry = DecodeItemValue(value);
     return entry.ok() ? model::EncodeItemKey(table->schema.id, table->schema.KeyOf(*entry)) : "";
   };
@@ -450,16 +596,14 @@ absl::StatusOr<std::string> CollectionOfQuery(const data::v1::Query& query, cons
 
 absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const TableInfo& table,
                                         const model::TokenRange& range, Store& store,
-                                        RecentKeys* recent) {
+                                        const PrefixSources* prefixes) {
   if (request.has_get()) return ReadItem(request.get(), table, range, store, request.wants_time());
   PageRequest page;
   const absl::Status prepared = PreparePage(request, table, range, &page);
   if (!prepared.ok()) return StatusResponse(prepared);
-  if (recent != nullptr && AsksForChanges(request, page))
-    return ReadChangedItems(request.query().since(), page, table, store, *recent);
-  if (recent != nullptr && request.has_scan() && request.validated_later() &&
-      !page.index.has_value())
-    return ScanWithStamp(page, table, store, *recent);
+  if (page.prefix.has_value()) return ReadPrefix(request, std::move(page), table, store, *prefixes);
+  if (prefixes != nullptr && AsksForChanges(request, page))
+    return ReadFollowed(request, std::move(page), table, store, *prefixes);
   // A scan would only push out what is read again.
   return ReadPage(page, table, request.has_query(), store);
 }

@@ -8,6 +8,7 @@
 
 #include "model/codec/key_codec.h"
 #include "model/token.h"
+#include "node/execution/key_order.h"
 #include "node/execution/recent_keys.h"
 #include "node/execution/table_info.h"
 #include "node/storage/store.h"
@@ -26,12 +27,19 @@ inline uint64_t PageBytes(const data::v1::Page& page) {
   return page.scanned_bytes() + page.fetched_units() * kReadUnitBytes;
 }
 
+// The parts of a replica that the reads of prefixes need.
+struct PrefixSources {
+  RecentKeys& recent;
+  KeyOrder& order;
+  bool may_sort = false;  // the cluster's version allows the records of KeyOrder
+};
+
 // `request` holds a get, a query or a scan. Errors of the request are in the answer; a status that
-// is not OK is the store's, and the replica has to be rebuilt. Without `recent`, it ignores
-// Query.since.
+// is not OK is the store's, and the replica has to be rebuilt. A query with a prefix or a position
+// needs `prefixes`.
 absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const TableInfo& table,
                                         const model::TokenRange& range, Store& store,
-                                        RecentKeys* recent = nullptr);
+                                        const PrefixSources* prefixes = nullptr);
 
 // Returns a range that holds the keys of all items that the read can return or fetch. It is empty
 // for an invalid request and for a global index, whose entries follow the items asynchronously.
@@ -41,7 +49,7 @@ model::KeyRange ItemKeysOfRead(const data::v1::Request& request, const TableInfo
 // Returns the records that a query or a scan will read, or none if it is invalid.
 Footprint FootprintOfPage(const data::v1::Request& request,
                           const std::shared_ptr<const TableInfo>& table,
-                          const model::TokenRange& range);
+                          const model::TokenRange& range, const KeyOrder& order);
 
 // Returns the key of the collection whose lease covers a query. A local index uses its table's.
 absl::StatusOr<std::string> CollectionOfQuery(const data::v1::Query& query, const TableInfo& table,

@@ -8,7 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/probes/mutants.h"
-#include "model/codec/key_codec.h"
+#include "model/codec/key_prefix.h"
 #include "model/token.h"
 
 namespace ringleader {
@@ -43,6 +43,7 @@ bool IsNamed(uint64_t lease_ms) { return lease_ms != 0 && lease_ms != kUnnamedLe
 
 uint16_t EraBucketOf(absl::string_view key) {
   static_assert(kEraBuckets == 1 << 12);
+  if (model::IsPrefixLeaseKey(key)) key.remove_suffix(sizeof(model::Token));
   return static_cast<uint16_t>(model::Xxh64(key, kHashSeed) >> 52);
 }
 

@@ -36,7 +36,8 @@ inline constexpr uint32_t kUnnamedLeaseTermMs = 2000;
 // What no era names more than.
 inline constexpr uint32_t kLeaseTermMaxMs = 3'600'000;
 
-// Of an item's whole key (model/codec/key_codec.h). May not change: it places what is logged.
+// Of an item's whole key (model/codec/key_codec.h). May not change: it places what is logged. All
+// prefixes of a table share a bucket, because a new leader cannot know which ones were leased.
 uint16_t EraBucketOf(absl::string_view key);
 
 enum class EraChange : uint8_t {

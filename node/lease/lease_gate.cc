@@ -65,6 +65,10 @@ void LeaseGate::Recall(absl::string_view key, const Instant& now,
   }
 }
 
+void LeaseGate::Notify(absl::string_view key, std::vector<Invalidation>* to_send) {
+  if (const auto held = keys_.find(key); held != keys_.end()) Invalidate(held, to_send);
+}
+
 void LeaseGate::RecallRange(absl::string_view start, absl::string_view limit,
                             std::vector<Invalidation>* to_send) {
   for (const Keys::iterator key : InOrder(start, limit)) Invalidate(key, to_send);

@@ -8,7 +8,7 @@
 //   fill:   Grant(session, key, fill), and in the same turn the item is read and sent
 //   drop:   Returned(session, key, fill): the client dropped by itself what that fill brought
 //
-// A key names an item or an item collection (model/codec/collection_key.h).
+// A key names an item, an item collection (model/codec/collection_key.h) or a prefix.
 //
 // Invariants
 //   1. A key that Enter let pass is held by nobody, and stays so until its writes are applied: the
@@ -148,6 +148,8 @@ class LeaseGate {
   // Nobody holds the key or waits for it: Enter would return true, and do nothing. What a write of
   // a key that nobody holds costs.
   bool IsUntouched(absl::string_view key) const;
+  // Returns true if the key has a holder, or if a holder or a write of it is waited for.
+  bool Knows(absl::string_view key) const { return keys_.contains(key) || blocked_.contains(key); }
   // Returns true if every key is untouched.
   bool IsIdle() const { return keys_.empty() && blocked_.empty() && before_term_ == Duration(0); }
   bool has_blocked() const { return !blocked_.empty(); }
@@ -164,6 +166,8 @@ class LeaseGate {
   void Recall(absl::string_view key, const Instant& now, std::vector<Invalidation>* to_send);
   void RecallRange(absl::string_view start, absl::string_view limit,
                    std::vector<Invalidation>* to_send);
+  // Invalidates a key for whose holders nobody waits.
+  void Notify(absl::string_view key, std::vector<Invalidation>* to_send);
   // Returns for how long a recalled grant, or one of an earlier term, may still be served.
   Duration UntilReleased(absl::string_view key, const Instant& now) const;
 

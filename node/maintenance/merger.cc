@@ -8,6 +8,7 @@
 #include "common/base/status.h"
 #include "common/net/unary_server.h"
 #include "node/partition/partition.h"
+#include "node/storage/key_order_records.h"
 #include "node/storage/leveldb_slice.h"
 
 namespace ringleader {
@@ -190,7 +191,11 @@ void Merger::Take(const std::weak_ptr<Attempt>& weak,
 
 absl::Status Merger::Write(Attempt& attempt, const node::v1::CopyPage& page) {
   leveldb::WriteBatch batch;
-  for (const auto& record : page.records()) batch.Put(record.key(), record.value());
+  // The copies may have sorted different keys, so the merged replica sorts its own.
+  const model::KeyRange sorted = KeyOrderRange(0, UINT64_MAX);
+  for (const auto& record : page.records()) {
+    if (!sorted.Contains(record.key())) batch.Put(record.key(), record.value());
+  }
   if (!page.is_last()) {
     attempt.cursor = page.records().rbegin()->key() + '\0';
     return attempt.output->WriteLocal(batch);

@@ -66,6 +66,7 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
              replies_,
              locks_,
              reservations_,
+             holds_,
              leases_,
              blocked_,
              sender_,
@@ -154,6 +155,21 @@ void PartitionLeader::AcceptExpiry(PendingRequest pending) {
   Accept({.pending = std::move(pending), .is_expiry = true});
 }
 
+// The timer may count by another clock, so it comes slightly late, and maintenance makes up for it.
+void PartitionLeader::ChangeHold(const Turn& turn, const data::v1::Request& query) {
+  const std::optional<Duration> until_free = holds_.Change(query);
+  if (!until_free.has_value()) return;
+  if (*until_free == Duration(0)) return ResumeUnheld();
+  turn.replica()->applier().PostAfter(*until_free + *until_free / 32, [self = self_] {
+    RunTurn(*self, [&self] { (*self)->ResumeUnheld(); });
+  });
+}
+
+void PartitionLeader::ResumeUnheld() {
+  holds_.Maintain();
+  blocked_.ResumeExpired(WaitReason::kHold);
+}
+
 void PartitionLeader::FollowWrites(const Turn& /*turn*/) {
   if (const absl::Status walked = walker_.FollowWrites(); !walked.ok())
     context_.state.store().MarkDamaged(walked);
@@ -210,10 +226,8 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest&& waiting) {
   if (!space.Fits()) return requests.RefuseForSpace(waiting);
   if (IsItemKey(evaluation->key()))
     waiting.slice = ReceiptSliceOf(model::TokenInKey(evaluation->key()));
-  if (!reservations_.empty() && evaluation->kind == Evaluation::Kind::kEffect &&
-      participant_.AwaitReservation(waiting, evaluation->key(), request)) {
+  if (evaluation->kind == Evaluation::Kind::kEffect && AwaitTurn(waiting, evaluation->key()))
     return;
-  }
   if (!locks_.IsIdle() && WaitForLock(waiting, *evaluation, &seen_batch)) return;
   if (waiting.is_expiry) {
     data::v1::ChangeRecord stamp;
@@ -236,7 +250,16 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest&& waiting) {
     }
   }
   if (capacity != nullptr) capacity->ChargeWrite(table->schema, evaluation->response.capacity(), 1);
+  if (request.has_priority() && evaluation->response.error() == data::v1::ERROR_NONE)
+    reservations_.ReleaseKey(request, evaluation->key());
   Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
+}
+
+// Returns true if it has taken `waiting`.
+bool PartitionLeader::AwaitTurn(WaitingRequest& waiting, const std::string& key) {
+  return (!holds_.empty() && holds_.Await(waiting, {&key, 1})) ||
+         (!reservations_.empty() &&
+          participant_.AwaitReservation(waiting, key, waiting.pending.request));
 }
 
 absl::StatusOr<Evaluation> PartitionLeader::EvaluateItemWrite(const WaitingRequest& waiting,
@@ -329,6 +352,7 @@ void PartitionLeader::Maintain(const Turn& turn) {
   for (BackgroundTask* task :
        std::array<BackgroundTask*, 5>{&sender_, &walker_, &reaper_, &trimmer_, &sweeper_})
     task->Run();
+  ResumeUnheld();
   participant_.Maintain();
   home_.Maintain();
   stream_watches_.Maintain();
@@ -464,6 +488,7 @@ void PartitionLeader::Finish(Batch batch, const data::v1::Response* failure) {
 
 void PartitionLeader::Resolve(const replication::Entry& entry) {
   const uint64_t previous = pipeline_.applied_batch();
+  leases_.NotifyWatchers(entry);
   std::optional<Batch> batch = pipeline_.TakeApplied(entry);
   if (!batch.has_value()) return;
   CHECK_GT(batch->number, previous) << "batches apply in the order of their evaluation";

@@ -6,7 +6,8 @@
 //   it changes nothing      PendingReplies; or WritePipeline if it needs a record
 //   a cache holds its key   WaiterTable, until CacheLeases has invalidated the copies
 //   its item is locked      WaiterTable, until the transaction releases it in ItemLocks
-//   its key is reserved     WaiterTable, until the older Redis transaction has committed
+//   its key is reserved     WaiterTable, until the older transaction or update has committed
+//   its prefix is held      WaiterTable, until the reader in PrefixHolds has one state
 //
 // It passes transactions and their steps to TransactionHome and TransactionParticipant, and runs
 // the leader's BackgroundTasks.
@@ -33,6 +34,7 @@
 #include "node/partition/write/cache_leases.h"
 #include "node/partition/write/index_invalidations.h"
 #include "node/partition/write/pending_replies.h"
+#include "node/partition/write/prefix_holds.h"
 #include "node/partition/write/repeated_writes.h"
 #include "node/partition/write/write_pipeline.h"
 
@@ -72,6 +74,8 @@ class PartitionLeader {
 
   // Admits a write, and evaluates it when its table has its turn.
   void Write(const Turn& turn, PendingRequest&& pending);
+  // Begins or ends the hold on a prefix that a query asks for.
+  void ChangeHold(const Turn& turn, const data::v1::Request& query);
   // Runs the steps of expiry that the applied writes have paid for.
   void FollowWrites(const Turn& turn);
   // Proposes a table's definition if the applied one is older.
@@ -109,11 +113,13 @@ class PartitionLeader {
   void AcceptExpiry(PendingRequest pending);
   void ExecuteDelivery(WaitingRequest waiting);
   void ExecuteStep(WaitingRequest waiting);
+  bool AwaitTurn(WaitingRequest& waiting, const std::string& key);
   bool WaitForLock(WaitingRequest& waiting, Evaluation& evaluation, uint64_t* seen_batch);
   void Flush(const Turn& turn);
   // Runs `step` in a turn of its own, unless the term has ended.
   static void RunTurn(PartitionLeader* leader, absl::FunctionRef<void()> step);
   LeaderParts::Poster MakePoster();
+  void ResumeUnheld();
   void AdvanceIndexes();
   void Dispatch(WaitingRequest&& waiting, Evaluation&& evaluation, uint64_t seen_batch);
   void OpenParked();
@@ -131,6 +137,7 @@ class PartitionLeader {
   PendingReplies replies_;
   ItemLocks locks_;
   KeyReservations reservations_;
+  PrefixHolds holds_{context_};
   CacheLeases leases_;
   IndexInvalidations index_invalidations_{context_, leases_};
   BlockedWrites blocked_;

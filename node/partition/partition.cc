@@ -149,6 +149,8 @@ void Partition::Execute(const ReplicaPointer& replica, std::vector<PendingReques
         if (ReadsArchive(read, state_)) leader_->pipeline(turn).RaiseTime(read.raise_time_us());
         leader_->pipeline(turn).Building();
       }
+      if (pending.request.query().has_prefix() && leader_ != nullptr)
+        leader_->ChangeHold(turn, pending.request);
       reads.push_back(std::move(pending));
     }
   }
@@ -313,6 +315,8 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   if (state_.seal().has_value()) {
     state_.store().StopCompacting();
   } else {
+    if (const absl::Status begun = state_.SortBuckets(); !begun.ok())
+      LogWarning("partition ", group_, ": sorting a bucket's keys: ", begun.ToString());
     Purge(replica);
     MaintainReceipts(now);
     state_.store().Reclaim();
@@ -343,9 +347,12 @@ void Partition::MaintainReceipts(const Instant& now) {
 }
 
 // Each step is a task of its own, so requests are served in between. A step that has waited for the
-// disk ends early, and the next one leaves the applier alone for as long.
+// disk ends early, and the next one leaves the applier alone for as long. The keys of buckets are
+// sorted in the same steps, once nothing is left to purge.
 void Partition::Purge(const ReplicaPointer& replica) {
-  if (is_purge_posted_ || state_.tables_to_purge() == 0 || IsCongested()) return;
+  const bool sorts =
+      state_.key_order().has_work() && !state_.seal().has_value() && requests_.TakesWrites();
+  if (is_purge_posted_ || (state_.tables_to_purge() == 0 && !sorts) || IsCongested()) return;
   if (WaiterElapsed(opened_, context_.Now()) >= kForeignPurgeAfter ||
       state_.store().ApproximateBytes() <= kPromptlyPurgedBytesMax || IsDiskTight())
     state_.purger().EndPostponement();
@@ -356,8 +363,9 @@ void Partition::Purge(const ReplicaPointer& replica) {
   if (scheduler != nullptr)
     keys_max = static_cast<int>(scheduler->Scaled(Budget::kPurging, keys_max));
   const auto elapsed = [&, began = context_.Now()] { return WaiterElapsed(began, context_.Now()); };
-  const absl::StatusOr<int> keys =
-      state_.purger().Step(keys_max, [&] { return elapsed() >= kPurgeStepMax; });
+  const auto is_late = [&] { return elapsed() >= kPurgeStepMax; };
+  absl::StatusOr<int> keys = state_.purger().Step(keys_max, is_late);
+  if (keys.value_or(1) == 0 && sorts) keys = state_.key_order().Step(keys_max, is_late);
   if (!keys.ok()) LogWarning("partition ", group_, ": purging: ", keys.status().ToString());
   if (scheduler == nullptr || keys.value_or(0) == 0) return;
   scheduler->Charge(Budget::kPurging, {group_, 0}, *keys);

@@ -131,7 +131,6 @@ class Partition : public replication::StateMachine {
   void AnswerLoadedFill(const ReplicaPointer& replica, uint64_t load);
   void GiveUpSlowLoads(const ReplicaPointer& replica);
   bool MayHoldFill(const CacheFill& fill) const;
-  bool AwaitsChange(CacheFill& fill);
   void RetryHeldFills();
   absl::Status Hash(const model::KeyRange& range);
   void MaintainLeader(const Turn& turn);

@@ -1,10 +1,8 @@
 // The part of Partition that serves caching clients: their fills, renewals and releases.
-#include <algorithm>
 #include <utility>
 
 #include "client/serving/activity/table_metrics.h"
 #include "common/base/check.h"
-#include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "node/execution/reads.h"
 #include "node/partition/partition.h"
@@ -58,24 +56,6 @@ bool Partition::MayHoldFill(const CacheFill& fill) const {
   return fill.request.awaits_write() && held_fills_.size() < kHeldFillsMax &&
          WaiterElapsed(fill.received, context_.Now()) < kFillHoldMax &&
          fill.request.ByteSizeLong() <= kHeldFillBytesMax;
-}
-
-// The position moves past the writes of other keys, so each write is examined once.
-bool Partition::AwaitsChange(CacheFill& fill) {
-  if (leader_ == nullptr || !MayHoldFill(fill) || !fill.request.has_query()) return false;
-  if (!fill.awaited.has_value()) {
-    data::v1::Response error;
-    const auto table = state_.FindTable(fill.request, /*is_current=*/false, &error);
-    if (table == nullptr) return false;
-    fill.awaited = ItemKeysOfRead(fill.request, *table, *state_.stored().range);
-  }
-  data::v1::ChangePosition& since = *fill.request.mutable_query()->mutable_since();
-  const auto writes = state_.recent_keys().After(fill.awaited->start, since);
-  const auto is_awaited = [&fill](const auto& write) { return fill.awaited->Contains(write.key); };
-  if (!writes.has_value()) return false;
-  if (std::ranges::any_of(*writes, is_awaited) && !MUTANT("held-fill-skips-change")) return false;
-  since.set_index(std::max(since.index(), state_.applied_index()));
-  return true;
 }
 
 // The fills run in a task of their own, like those that have just arrived.
@@ -141,15 +121,7 @@ void Partition::AnswerFills(const ReplicaPointer& replica, std::vector<CacheFill
     // A grant that cannot be sent ends its session. If the lane is full, the fill therefore becomes
     // a plain read, which may be refused.
     cache::v1::Denial denial = cache::v1::DENIAL_NOT_ALLOWED;
-    if (fill.request.awaits_change()) {
-      if (AwaitsChange(fill)) {
-        held_for_ = replica;
-        held_fills_.push_back(std::move(fill));
-        continue;
-      }
-      denial = cache::v1::DENIAL_BEING_WRITTEN;
-      fill.received = context_.Now();  // the wait is neither a latency nor a sign of overload
-    } else if (!fill.no_grant) {
+    if (!fill.no_grant) {
       std::optional<Footprint> cold;
       const auto refusal = TryGrant(turn, fill, page_bytes, are_loaded ? nullptr : &cold);
       if (cold.has_value() && LoadForGrant(replica, fill, *std::move(cold))) continue;

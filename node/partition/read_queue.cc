@@ -49,6 +49,15 @@ void MarkAsStale(PendingRequest& pending) {
   };
 }
 
+// The clients of 0.13 compare the stamps of two scans. Only the page that reaches the end of the
+// partition has one, so that a scan counts it once.
+uint64_t StampOfScan(const data::v1::Page& page, const TableInfo& table,
+                     const PartitionState& state) {
+  const auto use = state.stored_tables().uses().find(table.record.id);
+  if (!page.last_evaluated_key().empty() || use == state.stored_tables().uses().end()) return 0;
+  return model::Xxh64(absl::StrCat(use->second.written), state.group());
+}
+
 data::v1::Response ClosedBeforeRead() {
   return ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the replica was closed");
 }
@@ -135,6 +144,9 @@ TransactionPlan ReadQueue::Plan(data::v1::Request& request) const {
 
 bool ReadQueue::IsLocked(const LockedRead& locked) const {
   if (context_.state.seal().has_value()) return false;
+  if (locked.prefix.has_value())
+    return context_.state.transactions().HasWriteLock(*locked.prefix, locked.through) &&
+           !MUTANT("prefix-ignores-locks");
   return std::ranges::any_of(locked.keys, [&](const model::KeyRange& keys) {
     return context_.state.transactions().HasWriteLock(keys, locked.through);
   });
@@ -142,13 +154,15 @@ bool ReadQueue::IsLocked(const LockedRead& locked) const {
 
 // An empty page tells a reader that it has seen every acknowledged write, so a read at the end of a
 // shard waits for the locks. Other reads give up, so that a stalled transaction does not hide older
-// records. A backup reads the archive, which reports its locks as the time of its completeness.
+// records. A backup reads the archive, which reports its locks as the time of its completeness. A
+// bucket's feed gets a notice when the transaction commits.
 void ReadQueue::AddStreamKeys(const data::v1::ReadChanges& read, LockedRead& locked) const {
   const PartitionState& state = context_.state;
   const auto table = state.tables().find(read.table());
   if (table == state.tables().end() || table->second->schema.stream.id != read.stream() ||
       !table->second->schema.stream.enabled() ||
-      (read.shard() != 0 && read.shard() != state.group()) || read.period().through() != 0) {
+      (read.shard() != 0 && read.shard() != state.group()) || read.period().through() != 0 ||
+      read.has_prefix()) {
     return;
   }
   locked.keys.push_back(model::TableRange(read.table(), model::TokenRange()));
@@ -170,7 +184,13 @@ bool ReadQueue::WaitForLocks(WaitingRequest& read) {
   } else if (request.has_transact_get()) {
     for (const std::string& key : Plan(request).keys) locked.keys.push_back({key, key + '\0'});
   } else if (const auto table = context_.state.FindTable(request, /*is_current=*/true, &error)) {
-    locked.keys.push_back(ItemKeysOfRead(request, *table, *context_.state.stored().range));
+    const data::v1::Prefix& prefix = request.query().prefix();
+    if (prefix.purpose() != data::v1::Prefix::PURPOSE_READ) return false;
+    if (request.query().has_prefix()) {
+      locked.prefix = model::KeyPrefix::Of(table->schema, prefix.text());
+    } else {
+      locked.keys.push_back(ItemKeysOfRead(request, *table, *context_.state.stored().range));
+    }
   }
   if (!IsLocked(locked)) return false;
   RARE_BRANCH("transaction: a read waits for a lock");
@@ -190,11 +210,16 @@ bool ReadQueue::Reserve(WaitingRequest& read) {
   if (step == data::v1::RESERVING_NONE || reservations == nullptr) return false;
   first.clear_reserving();  // the read comes here again after each wait
   TransactionPlan plan = Plan(request);
-  // In a user's table, the right to read an item would become the right to delay its writers.
   const auto is_redis = [](const auto& table) {
     return model::IsReservedTable(table->schema.name);
   };
-  if (plan.refusal.has_value() || !std::ranges::all_of(plan.tables, is_redis)) return false;
+  // The caller needs the right to update a bucket's key that it reserves.
+  const bool is_update =
+      plan.tables.size() == 1 && context_.state.has_prefixes() && !plan.refusal.has_value() &&
+      !is_redis(plan.tables.front()) &&
+      model::BucketKindOf(plan.tables.front()->schema.key) != model::BucketKind::kNone;
+  if (plan.refusal.has_value() || !(is_update || std::ranges::all_of(plan.tables, is_redis)))
+    return false;
   const KeyReservations::Age age = KeyReservations::AgeOf(first.priority());
   if (step == data::v1::RESERVING_RELEASE) {
     reservations->Release(age);
@@ -204,10 +229,11 @@ bool ReadQueue::Reserve(WaitingRequest& read) {
     return false;
   }
   reservations->Renew(age);
-  if (step != data::v1::RESERVING_TAKE || reservations->Take(age, plan.keys)) return false;
-  const auto is_blocked = [this, age, keys = std::move(plan.keys)] {
+  if (step != data::v1::RESERVING_TAKE || reservations->Take(age, plan.keys, is_update))
+    return false;
+  const auto is_blocked = [this, age, is_update, keys = std::move(plan.keys)] {
     KeyReservations* const current = reservations_();
-    return current != nullptr && !current->Take(age, keys);
+    return current != nullptr && !current->Take(age, keys, is_update);
   };
   const Duration limit = reservations->WaitLeft(read.pending);
   const std::string order = absl::StrCat(
@@ -233,7 +259,7 @@ void ReadQueue::ReleaseLocked() {
 absl::StatusOr<data::v1::Response> ReadQueue::Serve(data::v1::Request& request) {
   const PartitionState& state = context_.state;
   if (state.seal().has_value()) return PartitionHasSplit();
-  if (request.has_read_changes()) return ReadStream(request.read_changes(), state);
+  if (request.has_read_changes()) return ReadStream(request.read_changes(), context_.state);
   if (request.has_transact_get()) {
     const TransactionPlan plan = Plan(request);
     if (plan.refusal.has_value()) return *plan.refusal;
@@ -248,19 +274,34 @@ absl::StatusOr<data::v1::Response> ReadQueue::Serve(data::v1::Request& request) 
   if (request.scan().has_stamped())
     return ScanStamped(request.scan(), *table, *state.stored().range, state.store());
   CapacityLimits* const capacity = context_.CapacityOf(request);
-  RecentKeys* const recent = &context_.state.recent_keys();
-  if (capacity == nullptr)
-    return Read(request, *table, *state.stored().range, state.store(), recent);
+  if (capacity == nullptr) return ServeFromTable(request, *table);
   const auto index =
       model::IndexCodec::Find(table->schema, request.has_query() ? request.query().index_name()
                                                                  : request.scan().index_name());
   const uint64_t id =
       index.has_value() && index->is_global() ? index->schema().id : table->record.id;
   if (auto refusal = capacity->CheckRead(id, &table->schema)) return *std::move(refusal);
-  ASSIGN_OR_RETURN(data::v1::Response response,
-                   Read(request, *table, *state.stored().range, state.store(), recent));
+  ASSIGN_OR_RETURN(data::v1::Response response, ServeFromTable(request, *table));
   capacity->ChargeRead(id, response.item().size() + PageBytes(response.page()),
                        IsEventual(request) ? 0.5 : 1);
+  return response;
+}
+
+absl::StatusOr<data::v1::Response> ReadQueue::ServeFromTable(const data::v1::Request& request,
+                                                             const TableInfo& table) {
+  PartitionState& state = context_.state;
+  const PrefixSources prefixes = state.prefix_sources();
+  ASSIGN_OR_RETURN(data::v1::Response response,
+                   Read(request, table, *state.stored().range, state.store(), &prefixes));
+  if (!response.has_page()) return response;
+  data::v1::Page& page = *response.mutable_page();
+  // A lock that was taken after the read arrived has not delayed it.
+  if (request.query().has_prefix() && !state.transactions().locks().empty() &&
+      state.transactions().IsPartlyCommitted(
+          model::KeyPrefix::Of(table.schema, request.query().prefix().text())))
+    page.set_more_changes(true);
+  if (request.has_scan() && request.validated_later() && !state.has_prefixes())
+    page.mutable_position()->set_series(StampOfScan(page, table, state));
   return response;
 }
 

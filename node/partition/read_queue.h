@@ -49,6 +49,7 @@ class ReadQueue final : public FairQueue::Source {
  private:
   struct LockedRead {
     std::vector<model::KeyRange> keys;
+    std::optional<model::KeyPrefix> prefix = {};
     replication::Index through = 0;  // later locks do not delay the read
     bool gives_up = false;           // it is served after a short wait, even if the locks remain
   };
@@ -73,6 +74,8 @@ class ReadQueue final : public FairQueue::Source {
   void AddStreamKeys(const data::v1::ReadChanges& read, LockedRead& locked) const;
   bool IsLocked(const LockedRead& locked) const;
   absl::StatusOr<data::v1::Response> Serve(data::v1::Request& request);
+  absl::StatusOr<data::v1::Response> ServeFromTable(const data::v1::Request& request,
+                                                    const TableInfo& table);
   absl::StatusOr<data::v1::Response> ServeTransaction(const data::v1::Request& request,
                                                       const TransactionPlan& plan);
 

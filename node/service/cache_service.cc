@@ -1,8 +1,10 @@
 #include "node/service/cache_service.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "absl/strings/str_cat.h"
+#include "client/protocol/cache_frames.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/net/credential_keys.h"
@@ -112,8 +114,17 @@ void CountReportedReads(const cache::v1::ToNode& message, CacheMeters& meters,
   meters.application_misses.Add(std::min(message.misses(), kReportedReadsMax));
   if (activity == nullptr) return;
   for (const cache::v1::TableHits& each : message.table_hits()) {
-    activity->tables().AddHits(each.table_id(), serving::HitPlace::kApplication,
-                               std::min(each.hits(), kReportedReadsMax));
+    const uint64_t hits = std::min(each.hits(), kReportedReadsMax);
+    activity->tables().AddHits(each.table_id(), serving::HitPlace::kApplication, hits);
+    data::v1::Request named;
+    named.set_table_id(each.table_id());
+    activity->CountCached(activity->subjects().Of(named), hits);
+  }
+  for (const cache::v1::KeyHits& each :
+       message.key_hits() | std::views::take(client::kReportedKeysMax)) {
+    const data::v1::Subject subject = activity->subjects().OfStoredKey(each.key());
+    if (!subject.key().empty())
+      activity->CountCached(subject, std::min(each.hits(), kReportedReadsMax));
   }
 }
 

@@ -13,6 +13,7 @@
 //   06, 07                             index_records.h
 //   08, 20                             stream_records.h
 //   10 ... (model/codec/key_codec.h)         StoredItem
+//   1e                                 key_order_records.h
 //   1f                                 receipt_records.h, and partition/state/kept_items.h
 //   the file "hash-cursor"             HashCursor
 //

@@ -24,23 +24,56 @@
 #include <utility>
 #include <vector>
 
+#include "ringleader/bucket_feed.h"
 #include "ringleader/table.h"
 
 namespace ringleader {
 namespace key_value {
 class KeyKeeper;
+
+// The part of a BucketTransaction that concerns one key.
+struct KeyChange {
+  std::shared_ptr<const OpenedTable> bucket;
+  TransactionAction::Kind kind = TransactionAction::Kind::kCheck;  // kUpdate is an increment
+  std::string value;
+  int64_t by = 0;
+  std::chrono::milliseconds ttl{0};
+  bool has_condition = false;
+  std::optional<ReadVersion> version;  // with a condition; empty: any value
+};
+
 }  // namespace key_value
 
 struct BucketOptions {
-  // Keeps the keys sorted in one partition, so that a prefix is cheap to read and can be watched.
-  // Opening then fails with kValidation if the bucket exists and is hashed. Without this option, an
-  // existing bucket of either kind is opened, and a new one is hashed over all partitions.
+  // Places all keys of a new bucket in one partition, instead of hashing them over all. An existing
+  // bucket opens as it is.
   bool ordered = false;
+  // Turns on the record of changes that Changes needs, which keeps each change for 24 hours.
+  bool history = false;
 };
 
 struct BucketEntry {
   std::string value;
   ReadVersion version;
+  std::optional<ExpiryTime> expires_at = std::nullopt;  // empty without a lifetime
+};
+
+struct BucketCounter {
+  int64_t value = 0;
+  std::optional<ExpiryTime> expires_at = std::nullopt;
+};
+
+struct BucketPageOptions {
+  std::string after = {};  // empty: the page begins with the first key, or in reverse with the last
+  uint32_t limit = 50;     // from 1 to 10,000
+  bool reverse = false;
+};
+
+struct BucketPage {
+  // By key, in the page's direction. They are fewer than the limit only at the end, or beyond 1
+  // MiB.
+  std::vector<std::pair<std::string, BucketEntry>> entries;
+  std::string next;  // the `after` of the next page; empty at the end
 };
 
 struct BucketKey {
@@ -51,9 +84,7 @@ RINGLEADER_ITEM(BucketKey, key);
 // The keys that start with a prefix.
 struct BucketEntries {
   std::map<std::string, std::string> values;  // by whole key
-  // The values are one state of the bucket. It is false only for a hashed bucket on servers of
-  // release 0.12, where each value was current at some time in the call.
-  bool is_snapshot = false;
+  bool is_snapshot = true;                    // the values are always one state of the bucket
   // Only from a watch: the keys that were added, changed or removed since its last delivery,
   // sorted.
   std::vector<std::string> changed;
@@ -135,6 +166,21 @@ class BucketHandle {
   Future<absl::StatusOr<int64_t>> IncrementAsync(absl::string_view key, int64_t by = 1,
                                                  std::chrono::milliseconds ttl = {}) const;
 
+  // Does the same, and also returns when the counter expires.
+  absl::StatusOr<BucketCounter> IncrementCounter(absl::string_view key, int64_t by = 1,
+                                                 std::chrono::milliseconds ttl = {}) const;
+  Future<absl::StatusOr<BucketCounter>> IncrementCounterAsync(
+      absl::string_view key, int64_t by = 1, std::chrono::milliseconds ttl = {}) const;
+
+  // Replaces a value by the result of `change`, and returns that result. Empty stands for a missing
+  // key in both. If another client writes the key meanwhile, `change` runs again, on the caller's
+  // thread. Its error ends the call. The key keeps its lifetime, and gets `ttl` only if it has
+  // none. Errors: kTransactionConflict, the key has changed during each of 100 runs.
+  using Updated = absl::StatusOr<std::optional<std::string>>;
+  Updated Update(absl::string_view key,
+                 const std::function<Updated(const std::optional<std::string>&)>& change,
+                 std::chrono::milliseconds ttl = {}) const;
+
   // Gives the value a new lifetime, and with it a new version. Errors: kConditionFailed, the key is
   // missing.
   absl::Status Touch(absl::string_view key, std::chrono::milliseconds ttl) const;
@@ -159,12 +205,16 @@ class BucketHandle {
   Future<std::vector<absl::Status>> BatchWriteAsync(
       const Pairs& puts, const std::vector<std::string>& deletes = {}) const;
 
-  // Returns the keys that start with `prefix`, page by page. An ordered bucket reads only those, in
-  // order. In a hashed bucket, this method and the next two scan all keys.
+  // Returns the keys that start with `prefix`, in the order of their bytes. It reads page by page.
   ItemRange<BucketKey> List(absl::string_view prefix = "") const;
 
-  // Returns those keys with their values, as one state. A hashed bucket is scanned at least twice.
-  // Errors: kValidation, they exceed 256 MiB; kThrottled, the writes were too frequent for that.
+  // Returns some of those keys with their values. Each value was current at some time in the call.
+  absl::StatusOr<BucketPage> Page(absl::string_view prefix = "",
+                                  const BucketPageOptions& options = {}) const;
+  Future<absl::StatusOr<BucketPage>> PageAsync(absl::string_view prefix = "",
+                                               const BucketPageOptions& options = {}) const;
+
+  // Returns all of them with their values, as one state. Errors: kValidation, they exceed 256 MiB.
   absl::StatusOr<BucketEntries> Entries(absl::string_view prefix = "") const;
   Future<absl::StatusOr<BucketEntries>> EntriesAsync(absl::string_view prefix = "") const;
 
@@ -177,11 +227,19 @@ class BucketHandle {
   // Follows one key (ringleader/watch.h).
   WatchHandle Watch(absl::string_view key,
                     WatchCallback<std::optional<BucketEntry>> callback) const;
-  // Follows a prefix of an ordered bucket. Each delivery is a snapshot. A write that changes no
-  // value, such as Touch, causes none. A change costs time for its keys, and not for the others.
+  // Follows a prefix. Each delivery is one state. A write that changes no value, such as Touch,
+  // causes none. A change costs time for its keys, and not for the others.
   WatchHandle WatchPrefix(absl::string_view prefix, WatchCallback<BucketEntries> callback) const;
 
+  // Opens a feed of every change of a prefix (ringleader/bucket_feed.h). Errors: kValidation, the
+  // bucket has no history; kTrimmed, changes after the position are gone.
+  absl::StatusOr<BucketFeed> Changes(absl::string_view prefix = "",
+                                     const FeedOptions& options = {}) const;
+  Future<absl::StatusOr<BucketFeed>> ChangesAsync(absl::string_view prefix = "",
+                                                  const FeedOptions& options = {}) const;
+
  private:
+  friend class BucketTransaction;
   friend class Client;
 
   BucketHandle(Client& client, const key_value::OpenedTable& opened);
@@ -191,7 +249,7 @@ class BucketHandle {
   key_value::Runtime* runtime_;
 };
 
-// BucketTransaction tests and changes up to 100 keys of a bucket atomically.
+// BucketTransaction tests and changes up to 100 keys of one or more buckets atomically.
 //
 //   bucket.NewTransaction().IfVersion("release", seen).Put("release", "v2").Delete("old").Commit();
 //
@@ -208,34 +266,45 @@ class [[nodiscard]] BucketTransaction {
   BucketTransaction& Put(absl::string_view key, absl::string_view value,
                          std::chrono::milliseconds ttl = {});
   BucketTransaction& Delete(absl::string_view key);
+  // The increments of one key add up. They cannot follow its Put or Delete.
+  BucketTransaction& Increment(absl::string_view key, int64_t by = 1,
+                               std::chrono::milliseconds ttl = {});
+  // Makes the following conditions and writes apply to another bucket of the same client.
+  BucketTransaction& In(const BucketHandle& bucket) { return In(*bucket.opened_); }
+  BucketTransaction& In(const key_value::OpenedTable& bucket);
   // Adds an action on another item, such as LockHandle::Check().
   BucketTransaction& Add(TransactionAction action);
 
-  // Applies all writes or none. Errors: kConditionFailed, with the first condition that does not
-  // hold; kTransactionConflict, another transaction held one of the keys.
+  // Applies all writes or none. Errors: kConditionFailed, which FailureOf describes;
+  // kTransactionConflict, another transaction held one of the keys.
   absl::Status Commit() const;
   Future<absl::Status> CommitAsync() const;
 
  private:
   friend class key_value::OpenedTable;
 
-  struct Change {
-    TransactionAction::Kind kind = TransactionAction::Kind::kCheck;
-    std::string value;
-    std::chrono::milliseconds ttl{0};
-    bool has_condition = false;
-    std::optional<ReadVersion> version;  // with a condition; empty: any value
-  };
-
   explicit BucketTransaction(std::shared_ptr<const key_value::OpenedTable> bucket)
       : bucket_(std::move(bucket)) {}
   BucketTransaction& Require(absl::string_view key, std::optional<ReadVersion> version);
 
+  key_value::KeyChange& ChangeOf(absl::string_view key);
+  void Note(const absl::Status& valid);
+
   std::shared_ptr<const key_value::OpenedTable> bucket_;
-  std::map<std::string, Change> changes_;
+  std::map<std::pair<std::string, std::string>, key_value::KeyChange>
+      changes_;  // by bucket and key
   std::vector<TransactionAction> others_;
   absl::Status status_;
 };
+
+// The condition that has canceled a BucketTransaction. A lost lock outranks the others.
+struct TransactionFailure {
+  std::string table;  // the bucket, or the table of the lock
+  std::string key;    // or the name of the lock
+  bool is_lock_lost = false;
+};
+// Returns nothing for any other status.
+std::optional<TransactionFailure> FailureOf(const absl::Status& status);
 
 }  // namespace ringleader
 

@@ -35,6 +35,8 @@ class PageCursor : public std::enable_shared_from_this<PageCursor> {
   PageCursor(Client& client, std::string table, Kind kind, absl::StatusOr<QueryOptions> options)
       : client_(client), table_(std::move(table)), kind_(kind), options_(std::move(options)) {}
 
+  virtual ~PageCursor() = default;
+
   bool has_more() const { return has_more_; }
   // These return an empty page after the last one.
   Page Next();
@@ -53,6 +55,9 @@ class PageCursor : public std::enable_shared_from_this<PageCursor> {
   }
 
  private:
+  // These read the page that follows `options.start_key`.
+  virtual absl::StatusOr<QueryPage> Read(const QueryOptions& options);
+  virtual void ReadAsync(const QueryOptions& options, Callback<QueryPage> done);
   Page Advance(absl::StatusOr<QueryPage> page);
 
   Client& client_;

@@ -31,6 +31,13 @@ Duration TakeOverTime(std::chrono::milliseconds term, double clock_drift) {
   return std::chrono::ceil<Duration>(term / (1 - clock_drift)) + kTakeOverMargin;
 }
 
+std::optional<std::string> LockOfCheck(const TransactionAction& action) {
+  const absl::StatusOr<std::string> name = Get<std::string>(action.item, "name");
+  const bool is_check =
+      action.kind == TransactionAction::Kind::kCheck && action.condition == kIsHolder;
+  return is_check && name.ok() ? std::optional(*name) : std::nullopt;
+}
+
 TransactionAction LockHolding::Check() const {
   return {.kind = TransactionAction::Kind::kCheck,
           .table = table.name(),

@@ -18,6 +18,9 @@ absl::Status CheckLockTerm(std::chrono::milliseconds term);
 // Returns how long another client must see no renewal before it may end a holding.
 Duration TakeOverTime(std::chrono::milliseconds term, double clock_drift);
 
+// Returns the name of the lock whose Check this is, or nothing for any other action.
+std::optional<std::string> LockOfCheck(const TransactionAction& action);
+
 // The writes fail with kConditionFailed if the lock has another holder.
 struct LockHolding {
   // An item is deleted only if its token does not exceed its position (lock_tokens.h).

@@ -1,5 +1,7 @@
 #include "client/key_value/watches/prefix_state.h"
 
+#include "client/key_value/prefixes/bucket_prefix.h"
+
 namespace ringleader::key_value {
 
 void PrefixState::DropStaged() {

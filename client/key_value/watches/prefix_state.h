@@ -13,20 +13,14 @@
 #include <utility>
 #include <vector>
 
+#include "client/key_value/bucket_format.h"
 #include "common/env/clock.h"
 
 namespace ringleader::key_value {
 
-// The memory of an entry beside its key and value.
-inline constexpr uint64_t kBesideEntryBytes = 100;
-
 class PrefixState {
  public:
-  struct Entry {
-    std::string value;
-    std::optional<int64_t> expires_ms;
-    friend bool operator==(const Entry&, const Entry&) = default;
-  };
+  using Entry = StoredValue;
 
   // Drops the staged keys. The next commit removes each key that has not been staged again.
   void BeginReplacement();

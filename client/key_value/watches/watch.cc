@@ -4,7 +4,6 @@
 
 #include "client/calls/client_request.h"
 #include "client/key_value/bucket_items.h"
-#include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/mailbox.h"
 #include "client/key_value/watches/subscription.h"
 #include "ringleader/table.h"
@@ -157,12 +156,13 @@ WatchHandle BucketHandle::WatchPrefix(absl::string_view prefix,
                                       WatchCallback<BucketEntries> callback) const {
   const auto changes = std::make_shared<key_value::PrefixChanges>();
   absl::StatusOr<std::string> watched = key_value::WatchKeyOfPrefix(name(), prefix);
-  if (const auto query = key_value::WatchedPrefix(*opened_, prefix); !query.ok())
-    watched = query.status();
+  if (const absl::Status valid = key_value::CheckBucketKey(*opened_, prefix, "prefix");
+      !prefix.empty() && !valid.ok())
+    watched = valid;
   return WatchHandle(key_value::StartSubscription(
       *runtime_, watched, std::bind_front(&key_value::PrefixChanges::Add, changes),
       [bucket = opened_, changes, report = std::move(callback),
-       entries = absl::StatusOr<BucketEntries>(BucketEntries{.is_snapshot = true}),
+       entries = absl::StatusOr<BucketEntries>(BucketEntries()),
        is_current = false](const absl::StatusOr<key_value::Snapshot>& read) mutable {
         const bool was_current = std::exchange(is_current, read.ok());
         if (!read.ok()) return report(key_value::InBucket(*bucket, read.status()));

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/calls/client_request.h"
 #include "client/calls/errors.h"
-#include "client/key_value/watches/bucket_follower.h"
+#include "client/key_value/watches/watched_prefixes.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
@@ -35,14 +35,15 @@ constexpr Duration kFillPauseMax = std::chrono::minutes(10);
 constexpr Duration kLapsedFillPause = std::chrono::seconds(1);
 // A node grants no lease while the session has 2 MiB to send.
 constexpr int kLargeFillsMax = 4;
-// The changes of a bucket grow during a pause, so a longer one could fall behind without end.
-constexpr uint64_t kPacedRoundBytesMax = 1 << 20;
+constexpr int kTornReadsMax = 8;
 constexpr uint64_t kUnchargedWatchBytes = 1 << 10;
 
-// The key of a prefix is its bucket's key, "/BUCKET/", and then the prefix. Returns the length of
-// the former, or 0 for another key.
-size_t BucketKeyLength(const std::string& key) {
-  return key.starts_with('/') ? key.find('/', 1) + 1 : 0;
+bool IsKeyOfPrefix(const std::string& key) { return key.starts_with('/'); }
+
+absl::Status WatchIsTorn() {
+  return MakeError(ErrorKind::kThrottled,
+                   "a watch of more than 1 MiB has not read one state, because the writes were too "
+                   "frequent; narrow it");
 }
 
 // Returns a get that has the item's version, and only one attribute of its key.
@@ -99,7 +100,6 @@ struct WatchedReads::Target {
     return absl::OkStatus();
   }
 
-  std::unique_ptr<BucketFollower> bucket;  // replaces the request and the result
   data::v1::Request request;
   std::string expiry_attribute;
   std::string cache_key;           // of the read or its probe; empty if that cannot be cached
@@ -116,7 +116,7 @@ struct WatchedReads::Target {
   Duration fill_pause{0};
 
   Snapshot pages;            // of the query that is being read
-  uint64_t paced_bytes = 0;  // that the latest query or round has read
+  uint64_t paced_bytes = 0;  // that the latest query has read
   bool needs_probe = false;
   int torn_reads = 0;  // in a row: a write came between their pages
 
@@ -128,13 +128,15 @@ struct WatchedReads::Target {
 };
 
 absl::Status WatchIsTooLarge() {
-  return MakeError(ErrorKind::kValidation, "the watch reads more than 32 MiB; narrow it");
+  return MakeError(
+      ErrorKind::kValidation,
+      "the watch reads more than 32 MiB; narrow it, or read a bucket with `page` or `changes`");
 }
 
-absl::Status WatchIsTorn() {
-  return MakeError(ErrorKind::kThrottled,
-                   "a watch of more than 1 MiB has not read one state, because the writes were too "
-                   "frequent; narrow it");
+Duration PauseOfWatch(Duration previous, bool has_failed, bool has_changed, Duration read_time) {
+  if (has_failed) return std::clamp(2 * previous, kFailedPauseMax / 16, kFailedPauseMax);
+  const Duration pause = has_changed ? Duration(0) : previous * 3 / 2;
+  return std::clamp(std::max(pause, read_time), kUnleasedPauseMin, kUnleasedPauseMax);
 }
 
 absl::Status HoldWatched(flow::ByteBudget::Charge& memory, uint64_t bytes) {
@@ -154,24 +156,6 @@ data::v1::Request ProbeOf(data::v1::Request query) {
   query.mutable_query()->set_count_only(query.query().expressions().projection().empty() &&
                                         !query.query().all_attributes());
   return query;
-}
-
-std::optional<int64_t> ExpiryMillis(const Item& item, absl::string_view attribute,
-                                    const Clock& clock) {
-  const AttributeValue* const expiry = item.Find(attribute);
-  if (expiry == nullptr || !expiry->is_number()) return std::nullopt;
-  // A bucket's conditions count whole milliseconds too, so they agree with its reads.
-  const int64_t oldest_ms = clock.WallMicros() / 1000 - kExpiredForMsMax;
-  const double at_ms = std::round(expiry->number().ToDouble() * 1000);
-  if (at_ms < static_cast<double>(oldest_ms) || at_ms > 0x1p62) return std::nullopt;
-  return static_cast<int64_t>(at_ms);
-}
-
-double MillisToExpiry(const Item& item, absl::string_view attribute, const Clock& clock) {
-  const std::optional<int64_t> at_ms = ExpiryMillis(item, attribute, clock);
-  if (!at_ms.has_value()) return HUGE_VAL;
-  const int64_t left_ms = *at_ms - clock.WallMicros() / 1000;
-  return static_cast<double>(left_ms);
 }
 
 std::string WatchKeyOf(data::v1::Request read, absl::string_view expiry_attribute) {
@@ -201,19 +185,18 @@ WatchedReads::WatchedReads(client::RequestSender& router, Network& network, Exec
       budget_(std::move(budget)),
       explain_(std::move(explain)),
       cache_({.bytes_max = kWatchCacheBytes, .name = name}, router, network, executor, clock,
-             random) {
+             random.Fork()),
+      prefixes_(std::make_unique<WatchedPrefixes>(
+          WatchedPrefixes::Parts{router, executor, clock, cache_, budget_, explain_},
+          random.Fork())) {
   cache_.Start();
 }
 
+WatchedReads::~WatchedReads() = default;
+
 // A read that is already under way may miss a write that the caller has seen, so it is skipped.
 void WatchedReads::Follow(const std::string& key, uint64_t id, Receiver receiver) {
-  if (const size_t length = BucketKeyLength(key); length > 0) {
-    const std::string bucket = key.substr(0, length);
-    BucketFollower& follower = *TargetOf(bucket)->bucket;
-    follower.prefixes().Add(key.substr(length), id, std::move(receiver));
-    follower.NoteListener();
-    return Add(bucket, 0, [](const absl::StatusOr<WatchedResult>&) { return true; });
-  }
+  if (IsKeyOfPrefix(key)) return prefixes_->Follow(key, id, std::move(receiver));
   Add(key, id,
       [this, key, earlier = reads_,
        receive = std::move(receiver)](const absl::StatusOr<WatchedResult>& result) {
@@ -224,42 +207,25 @@ void WatchedReads::Follow(const std::string& key, uint64_t id, Receiver receiver
 }
 
 void WatchedReads::Remove(const std::string& key, uint64_t id) {
-  const size_t length = BucketKeyLength(key);
-  if (length == 0) return LeaseWatcher::Remove(key, id);
-  const std::string bucket = key.substr(0, length);
-  const auto found = targets_.find(bucket);
-  if (found == targets_.end()) return;
-  WatchedPrefixes& prefixes = found->second->bucket->prefixes();
-  prefixes.Remove(key.substr(length), id);
-  if (prefixes.size() == 0) LeaseWatcher::Remove(bucket, 0);
+  IsKeyOfPrefix(key) ? prefixes_->Remove(key, id) : LeaseWatcher::Remove(key, id);
 }
 
 void WatchedReads::Close(Task done) {
   is_closed_ = true;
+  prefixes_->Close();
   cache_.Leave([this, left = std::move(done)]() mutable {
     cache_.Shutdown();
     left();
   });
 }
 
-WatchedReads::TargetPointer WatchedReads::TargetOf(const std::string& key) {
-  TargetPointer& target = targets_[key];
-  if (target != nullptr) return target;
-  target = std::make_shared<Target>(budget_);
-  if (BucketKeyLength(key) > 0) {
-    target->bucket =
-        std::make_unique<BucketFollower>(key.substr(1, key.size() - 2), router_, clock_, budget_);
-  }
-  return target;
-}
-
 void WatchedReads::Read(const std::string& key, ReadDone done) {
-  const TargetPointer target = TargetOf(key);
+  if (!targets_.contains(key)) targets_[key] = std::make_shared<Target>(budget_);
+  const TargetPointer target = targets_[key];
   target->read = ++reads_;
   target->read_began = router_.Now();
   target->torn_reads = 0;
   if (is_closed_) return;
-  if (target->bucket != nullptr) return ReadBucket(key, target, std::move(done));
   if (target->latest == nullptr) {
     const size_t separator = key.find('\n');
     if (key.empty() || !target->request.ParseFromString(key.substr(separator + 1))) {
@@ -416,45 +382,6 @@ void WatchedReads::ReadTornAgain(const TargetPointer& target, ReadDone done) {
                       [this, target, reply = std::move(done)] { ReadQuery(target, reply); });
 }
 
-void WatchedReads::ReadBucket(const std::string& key, const TargetPointer& target, ReadDone done) {
-  auto end = [this, key, target, reply = std::move(done)](const absl::StatusOr<uint64_t>& bytes) {
-    if (target->is_forgotten) return;
-    const absl::StatusOr<WatchedResult> result = EndRound(*target, bytes);
-    if (result.ok() && target->bucket->has_work()) Hasten(key);
-    reply(result);
-  };
-  ReadLeased(*target, target->bucket->BeginRound(HasLeaseLasted(*target)),
-             [this, target, end](const data::v1::Response& response) {
-               if (is_closed_ || target->is_forgotten) return;
-               const auto before = std::exchange(target->leased, LeasedVersion(*target));
-               const auto is_unchanged = [this, target, before] {
-                 return before == target->leased && HasLeaseLasted(*target);
-               };
-               target->bucket->Continue(response, is_unchanged, end);
-             });
-}
-
-// A lease that has ended within the round shows a write, whether or not a prefix has changed.
-absl::StatusOr<WatchedResult> WatchedReads::EndRound(Target& target,
-                                                     const absl::StatusOr<uint64_t>& bytes) {
-  target.paced_bytes = std::min(bytes.value_or(0), kPacedRoundBytesMax);
-  if (!bytes.ok()) {
-    const absl::Status error = ResultOf(target, bytes.status()).status();
-    target.bucket->prefixes().Fail(error);
-    return error;
-  }
-  target.read_time = router_.Now() - target.read_began;
-  const WatchedPrefixes::Committed committed = target.bucket->prefixes().Commit();
-  target.has_changed = committed.has_changes || target.leased.has_value();
-  // A read that the leader has held says nothing about its load.
-  if (target.bucket->EndRound(committed.has_changes)) {
-    target.read_time = Duration(0);
-    target.has_changed = true;
-  }
-  if (target.latest == nullptr) target.latest = std::make_shared<const Snapshot>();
-  return WatchedResult{target.latest, committed.valid_for};
-}
-
 // The items are copied and compared only if they, or the set of the live ones, have changed.
 absl::StatusOr<WatchedResult> WatchedReads::ResultOf(Target& target, const absl::Status& read) {
   target.read_time = router_.Now() - target.read_began;
@@ -514,13 +441,8 @@ void WatchedReads::Forget(const std::string& key) {
 
 Duration WatchedReads::NextPause(const std::string& key, Duration previous) {
   const Target& target = *targets_.at(key);
-  if (target.latest == nullptr) {
-    return std::max(std::clamp(2 * previous, kFailedPauseMax / 16, kFailedPauseMax),
-                    RestLeft(target));
-  }
-  const Duration pause = target.has_changed ? Duration(0) : previous * 3 / 2;
   return std::max(
-      std::clamp(std::max(pause, target.read_time), kUnleasedPauseMin, kUnleasedPauseMax),
+      PauseOfWatch(previous, target.latest == nullptr, target.has_changed, target.read_time),
       RestLeft(target));
 }
 

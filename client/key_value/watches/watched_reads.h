@@ -10,7 +10,7 @@
 // that lease instead: the same query, limited to one item. The pages are read after the probe. If
 // its lease has lasted until the last of them, they are one state, and current.
 //
-// All prefixes of a bucket share one lease and one BucketFollower.
+// It passes the prefixes of buckets on to WatchedPrefixes.
 //
 // The values count against a budget, which a server shares among its workers. A watch that does not
 // fit fails, and tries again.
@@ -33,8 +33,7 @@
 
 namespace ringleader::key_value {
 
-// Nodes take an older expiry time for a mistake, and keep the item (docs/expiry.md).
-inline constexpr int64_t kExpiredForMsMax = int64_t{5} * 365 * 24 * 3600 * 1000;
+class WatchedPrefixes;
 
 inline constexpr uint64_t kWatchedBytesMax = 32 << 20;
 // Above this size, reading a result costs more than the round trip of a probe or of a version.
@@ -44,27 +43,20 @@ inline constexpr uint64_t kSmallResultBytesMax = 8 << 10;
 inline constexpr std::chrono::milliseconds kWatchRecheck{1000};
 // A query is read again at each write of its collection. A pause keeps that below 10 MB a second.
 inline constexpr Duration kWatchPausePerByte = std::chrono::nanoseconds(100);
-inline constexpr int kTornReadsMax = 8;
 
 absl::Status WatchIsTooLarge();
-absl::Status WatchIsTorn();
+// Returns the pause before the next read of a watch that has no lease, given its latest read.
+Duration PauseOfWatch(Duration previous, bool has_failed, bool has_changed, Duration read_time);
 // Makes `memory` count a result of this size, or fails and leaves it as it is. A tiny result, such
 // as a lock's, is part of its stream's weight and never fails.
 absl::Status HoldWatched(flow::ByteBudget::Charge& memory, uint64_t bytes);
 // Returns a query that takes the same lease, and reads at most one item.
 data::v1::Request ProbeOf(data::v1::Request query);
 
-// Returns the milliseconds from 1970 until the item expires, if it ever does.
-std::optional<int64_t> ExpiryMillis(const Item& item, absl::string_view attribute,
-                                    const Clock& clock);
-// Returns the milliseconds until the item expires, which are not positive if it has expired.
-// Returns infinity if it never does.
-double MillisToExpiry(const Item& item, absl::string_view attribute, const Clock& clock);
-
 // Returns the key under which a get or a query is watched. Without an `expiry_attribute`, the
 // table's own applies.
 std::string WatchKeyOf(data::v1::Request read, absl::string_view expiry_attribute = "");
-// Returns the key under which a valid prefix of an ordered bucket is watched.
+// Returns the key under which a valid prefix of a bucket is watched.
 std::string WatchKeyOfPrefix(absl::string_view bucket, absl::string_view prefix);
 
 struct WatchedResult {
@@ -83,6 +75,7 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
   WatchedReads(client::RequestSender& router, Network& network, Executor& executor, Clock& clock,
                Random random, const std::string& name, std::shared_ptr<flow::ByteBudget> budget,
                Explain explain);
+  ~WatchedReads() override;
 
   // Passes the result of each read to `receiver`, which must not call this object.
   void Follow(const std::string& key, uint64_t id, Receiver receiver);
@@ -91,6 +84,8 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
   void ReleaseLeases(Task done) { cache_.Leave(std::move(done)); }
   // Stops reading, and releases the leases.
   void Close(Task done);
+  // Returns the cache that holds the leases, for a PrefixNotice.
+  client::CachedReads& cache() { return cache_; }
 
  private:
   struct Target;
@@ -105,7 +100,6 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
   }
   Duration NextPause(const std::string& key, Duration previous) override;
 
-  TargetPointer TargetOf(const std::string& key);
   void SetCacheKey(Target& target, const data::v1::Request& request);
   void ReadLeased(Target& target, data::v1::Request request, client::ResponseCallback done);
   std::optional<uint64_t> LeasedVersion(const Target& target) const;
@@ -121,9 +115,6 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
   void ReadPages(const TargetPointer& target, const std::string& start_key, ReadDone done);
   void ReadTornAgain(const TargetPointer& target, ReadDone done);
 
-  void ReadBucket(const std::string& key, const TargetPointer& target, ReadDone done);
-  absl::StatusOr<WatchedResult> EndRound(Target& target, const absl::StatusOr<uint64_t>& bytes);
-
   absl::StatusOr<WatchedResult> ResultOf(Target& target, const absl::Status& read);
   Duration RestLeft(const Target& target) const;
 
@@ -133,6 +124,7 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
   const std::shared_ptr<flow::ByteBudget> budget_;
   const Explain explain_;
   client::CachedReads cache_;
+  std::unique_ptr<WatchedPrefixes> prefixes_;
   std::map<std::string, TargetPointer> targets_;
   uint64_t reads_ = 0;
   int large_fills_ = 0;  // that are under way

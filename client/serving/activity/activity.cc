@@ -32,6 +32,7 @@ void AppendRates(const TopSketch& sketch, double seconds, Contributors& rows) {
     row.set_reads(static_cast<double>(counts.reads) / seconds);
     row.set_writes(static_cast<double>(counts.writes) / seconds);
     row.set_throttled(static_cast<double>(counts.throttled) / seconds);
+    row.set_cached(static_cast<double>(counts.cached) / seconds);
     row.set_busy(static_cast<double>(counts.busy_us) / 1e6 / seconds);
   }
 }
@@ -53,6 +54,7 @@ void SumEqualSubjects(Contributors& rows) {
     sum.set_reads(sum.reads() + row.reads());
     sum.set_writes(sum.writes() + row.writes());
     sum.set_throttled(sum.throttled() + row.throttled());
+    sum.set_cached(sum.cached() + row.cached());
     sum.set_busy(sum.busy() + row.busy());
   }
   rows.Clear();
@@ -99,6 +101,14 @@ void Activity::Count(data::v1::Subject subject, const TopSketch::Counts& counts)
   subject.clear_key();
   subject.clear_key_is_partial();
   top_.back().tables.Add(subject, counts);
+}
+
+void Activity::CountCached(const data::v1::Subject& subject, uint64_t hits) {
+  if (subject.table().empty()) return;
+  MutexLock lock(mutex_);
+  Advance();
+  (subject.key().empty() ? top_.back().tables : top_.back().keys)
+      .Add(subject, {.reads = hits, .cached = hits});
 }
 
 void Activity::Observe(const data::v1::Request& request, Respond* respond) {

@@ -45,6 +45,9 @@ class Activity {
   // Returns the number of requests for which the current one stands, or 0 if it is not sampled.
   uint64_t Sample();
   void Count(data::v1::Subject subject, const TopSketch::Counts& counts);
+  // Counts hits that an application reports. It reports those of a table and of its keys
+  // separately.
+  void CountCached(const data::v1::Subject& subject, uint64_t hits);
   // Samples and counts a request. It may wrap `respond`, unless that is null, to see a refusal.
   void Observe(const data::v1::Request& request, Respond* respond);
 

@@ -8,7 +8,7 @@
 #include "access/item_keys.h"
 #include "client/protocol/transactions.h"
 #include "client/routing/request_key.h"
-#include "model/bucket_keys.h"
+#include "model/codec/key_codec.h"
 #include "model/item_codec.h"
 #include "model/large_items.h"
 
@@ -25,25 +25,12 @@ void SetSubjectKey(absl::string_view key, data::v1::Subject& subject) {
   subject.set_key(model::IsUtf8(kept) ? absl::Utf8SafeCHexEscape(kept) : absl::CHexEscape(kept));
 }
 
-// All keys of an ordered bucket have one partition key, which would tell nothing.
-std::optional<std::string> BucketKeyOf(const data::v1::Request& request) {
-  for (const std::string* item : {&request.get().key(), &request.put().item(),
-                                  &request.update().key(), &request.delete_().key()}) {
-    if (item->empty()) continue;
-    const auto key =
-        client::FindEncodedAttribute(*item, key_value::kBucketKey).value_or(std::nullopt);
-    if (key.has_value() && key->is_string()) return key->string();
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 struct Subjects::KnownTable {
   uint64_t id = 0;
   std::string name;
   std::map<std::string, access::v1::Catalog::Keys> keys;  // by index; the table's under ""
-  bool is_ordered_bucket = false;
 };
 
 void Subjects::ApplyMap(const coordinator::v1::MapUpdate& update) {
@@ -53,9 +40,8 @@ void Subjects::ApplyMap(const coordinator::v1::MapUpdate& update) {
     if (model::IsReservedTable(table.name())) continue;
     KnownTable known{.id = table.id(), .name = table.name()};
     known.keys[""].add_partition(table.schema().partition_key().name());
-    known.is_ordered_bucket =
-        table.schema().partition_key().name() == key_value::kBucketPartition &&
-        table.schema().sort_key().name() == key_value::kBucketKey;
+    if (!table.schema().sort_key().name().empty())
+      known.keys[""].add_sort(table.schema().sort_key().name());
     for (const coordinator::v1::Index& index : table.schema().indexes()) {
       for (const auto& key : index.partition_key())
         known.keys[index.name()].add_partition(key.name());
@@ -91,11 +77,14 @@ data::v1::Subject Subjects::Of(const data::v1::Request& request) const {
   // Decoding a large item would cost much more than reading one attribute.
   data::v1::Request get;
   if (request.has_put()) {
-    const std::string& name = keys->second.partition(0);
-    const auto value =
-        client::FindEncodedAttribute(request.put().item(), name).value_or(std::nullopt);
     model::Item key;
-    if (value.has_value()) key.Set(name, *value);
+    for (const auto* names : {&keys->second.partition(), &keys->second.sort()}) {
+      for (const std::string& name : *names) {
+        const auto value =
+            client::FindEncodedAttribute(request.put().item(), name).value_or(std::nullopt);
+        if (value.has_value()) key.Set(name, *value);
+      }
+    }
     get.mutable_get()->set_key(model::EncodeItem(key));
   }
   policy::Context context;
@@ -103,14 +92,25 @@ data::v1::Subject Subjects::Of(const data::v1::Request& request) const {
       !access::AddItemKeys(request.has_put() ? get : request, &keys->second, context).ok())
     return subject;
   const auto* const values = context.Find(policy::Key::kLeadingKeys);
-  if (values == nullptr || values->list.empty()) return subject;
-  const bool names_bucket_key =
-      table->is_ordered_bucket && values->list.front() == key_value::kBucketPartitionValue;
-  SetSubjectKey(
-      (names_bucket_key ? BucketKeyOf(request) : std::nullopt).value_or(values->list.front()),
-      subject);
-  if (values->list.size() > 1) subject.set_key_is_partial(true);
+  if (values == nullptr || (values->list.empty() && values->prefixes.empty())) return subject;
+  SetSubjectKey(values->list.empty() ? values->prefixes.front() : values->list.front(), subject);
+  if (values->list.size() != 1 && !subject.key().empty()) subject.set_key_is_partial(true);
   return subject;
+}
+
+data::v1::Subject Subjects::OfStoredKey(absl::string_view key) const {
+  absl::StatusOr<model::DecodedKey> decoded = model::DecodeItemKey(key);
+  if (!decoded.ok()) return {};
+  data::v1::Request get;
+  get.set_table_id(decoded->table);
+  const std::shared_ptr<const KnownTable> table = Find(get);
+  if (table == nullptr) return {};
+  const access::v1::Catalog::Keys& names = table->keys.at("");
+  model::Item item;
+  item.Set(names.partition(0), std::move(decoded->partition));
+  if (decoded->sort.has_value() && !names.sort().empty()) item.Set(names.sort(0), *decoded->sort);
+  get.mutable_get()->set_key(model::EncodeItem(item));
+  return Of(get);
 }
 
 data::v1::Subject Subjects::OfRedisKey(int database, absl::string_view key) {

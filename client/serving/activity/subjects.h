@@ -24,6 +24,8 @@ class Subjects {
   // Describes a transaction by its first action. The result is empty for an unknown or reserved
   // table.
   data::v1::Subject Of(const data::v1::Request& request) const;
+  // Describes an item by its key in a partition's store.
+  data::v1::Subject OfStoredKey(absl::string_view key) const;
   static data::v1::Subject OfRedisKey(int database, absl::string_view key);
 
  private:

@@ -21,6 +21,7 @@ void TopSketch::Add(const data::v1::Subject& subject, const Counts& counts) {
   sum.writes += counts.writes;
   sum.throttled += counts.throttled;
   sum.busy_us += counts.busy_us;
+  sum.cached += counts.cached;
 }
 
 void TopSketch::Prune() {

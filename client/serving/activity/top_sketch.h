@@ -26,6 +26,7 @@ class TopSketch {
     uint64_t writes = 0;
     uint64_t throttled = 0;
     uint64_t busy_us = 0;
+    uint64_t cached = 0;  // of the reads: the hits in applications
   };
 
   void Add(const data::v1::Subject& subject, const Counts& counts);

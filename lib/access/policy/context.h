@@ -90,6 +90,9 @@ class KeySet {
 
 struct Values {
   std::vector<std::string> list;
+  // It also reaches every value that begins with one of these. A condition must then hold for all
+  // that it reaches in an Allow, and for any of them in a Deny.
+  std::vector<std::string> prefixes;
   // The request reaches every value, as a scan reaches every partition key. A condition on such a
   // key fails in an Allow and holds in a Deny.
   bool is_all = false;
@@ -99,6 +102,7 @@ struct Values {
 class Context {
  public:
   void Add(const KeyName& key, std::string value) { Of(key).list.push_back(std::move(value)); }
+  void AddPrefix(Key key, std::string prefix) { Of(key).prefixes.push_back(std::move(prefix)); }
   void SetAll(Key key) { Of(key).is_all = true; }
   // Adds aws:RequestTag and aws:TagKeys for a tag that the request sets.
   void AddRequestTag(const std::string& key, std::string value);

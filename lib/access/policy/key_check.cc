@@ -143,6 +143,16 @@ bool KeyCheck::MatchesAny(absl::string_view value, const Context& context) const
              patterns_, [&](const Pattern& pattern) { return pattern.Matches(value, context); });
 }
 
+bool KeyCheck::HoldsForPrefix(absl::string_view prefix, const Context& context,
+                              bool is_in_deny) const {
+  if (patterns_.empty()) return is_in_deny;
+  const bool needs_all = is_in_deny == operator_->is_negated;
+  const auto matches = [&](const Pattern& pattern) {
+    return needs_all ? pattern.MatchesAll(prefix, context) : pattern.MatchesSome(prefix, context);
+  };
+  return std::ranges::any_of(patterns_, matches) != operator_->is_negated;
+}
+
 bool KeyCheck::Holds(const Context& context, bool is_in_deny) const {
   const Values* values = context.Find(key_);
   if (values != nullptr && values->is_all) return is_in_deny;
@@ -155,6 +165,15 @@ bool KeyCheck::Holds(const Context& context, bool is_in_deny) const {
   const auto passes = [&](const std::string& value) {
     return MatchesAny(value, context) != operator_->is_negated;
   };
+  if (!values->prefixes.empty()) {
+    const auto holds = [&](const std::string& prefix) {
+      return HoldsForPrefix(prefix, context, is_in_deny);
+    };
+    return is_in_deny ? std::ranges::any_of(values->prefixes, holds) ||
+                            std::ranges::any_of(values->list, passes)
+                      : std::ranges::all_of(values->prefixes, holds) &&
+                            std::ranges::all_of(values->list, passes);
+  }
   const bool needs_all =
       quantifier_ == Quantifier::kNone ? !is_in_deny : quantifier_ == Quantifier::kForAllValues;
   return needs_all ? std::ranges::all_of(values->list, passes)

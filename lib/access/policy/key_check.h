@@ -41,6 +41,7 @@ class KeyCheck {
 
   absl::Status AddValue(absl::string_view value, bool has_variables, KeySet* used);
   bool MatchesAny(absl::string_view value, const Context& context) const;
+  bool HoldsForPrefix(absl::string_view prefix, const Context& context, bool is_in_deny) const;
 
   const ConditionOperator* operator_ = nullptr;
   Quantifier quantifier_ = Quantifier::kNone;

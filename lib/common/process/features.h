@@ -31,6 +31,9 @@ namespace feature {
 
 // A coordinator stores its directory's birth time. Release 0.13 would take that for a copy's id.
 inline constexpr Feature kBirthTimes{14};
+// Nodes sort the keys of buckets, lease prefixes, filter changes by prefix and reserve keys for
+// updates. Release 0.13 would leave the sorted keys behind, and write past such a lease.
+inline constexpr Feature kPrefixes{14};
 
 }  // namespace feature
 }  // namespace ringleader

@@ -38,6 +38,9 @@ enum class KeySpace : uint8_t {
   kIndexChange = 0x06,    // changes of global indexes that wait for delivery
   kIndexProgress = 0x07,  // delivery marks and backfill cursors
   kItem = 0x10,           // items and index entries, in the layout above
+  kPrefixLease = 0x11,    // these two name leases, and are never stored (key_prefix.h)
+  kPrefixNotice = 0x12,
+  kKeyOrder = 0x1e,  // the keys of hashed buckets, in order
 };
 
 inline constexpr size_t kKeyPrefixBytes = 17;  // key space, table id and token

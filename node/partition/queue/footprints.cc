@@ -55,7 +55,7 @@ Footprint FootprintOfRange(const data::v1::Request& request, const PartitionStat
             .bytes_max = kUsageStepBytes};
   }
   const model::TokenRange range = state.stored().range.value_or(model::TokenRange());
-  Footprint footprint = FootprintOfPage(request, table, range);
+  Footprint footprint = FootprintOfPage(request, table, range, state.key_order());
   const uint64_t stamps = table->replication.id;
   if (request.scan().has_stamped() && stamps != 0 && !footprint.page.empty()) {
     const Footprint more{

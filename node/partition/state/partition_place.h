@@ -101,7 +101,6 @@ struct CacheFill {
   Instant received;
   bool no_grant = false;                                   // the read is all that is wanted
   std::shared_ptr<serving::TableCounts> counts = nullptr;  // if it enters the cluster here
-  std::optional<model::KeyRange> awaited = {};  // the keys of a fill that awaits a change
 };
 
 // A request on its way; unanswered only if the process ends first.

@@ -9,6 +9,7 @@
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "common/process/features.h"
 #include "node/execution/evaluate.h"
 #include "node/storage/index_records.h"
 #include "node/storage/key_numbers.h"
@@ -30,7 +31,8 @@ absl::string_view PayloadOf(const Entry& entry) {
 // Returns all keys of the tables and indexes from `first` through `last`, in order.
 std::vector<model::KeyRange> RangesOfIds(uint64_t first, uint64_t last) {
   return {{IndexProgressRange(first).start, IndexProgressRange(last).limit},
-          {model::TableRange(first, {}).start, model::TableRange(last, {}).limit}};
+          {model::TableRange(first, {}).start, model::TableRange(last, {}).limit},
+          KeyOrderRange(first, last)};
 }
 
 }  // namespace
@@ -59,6 +61,7 @@ absl::Status PartitionState::Load() {
   RETURN_IF_ERROR(transactions_.Load(*store_));
   RETURN_IF_ERROR(receipts_.Open(place_.store.clock.Now()));
   RETURN_IF_ERROR(kept_items_.Load(*store_, tables()));
+  RETURN_IF_ERROR(key_order_.Load([this](uint64_t id) { return tables().Get(id) != nullptr; }));
   RETURN_IF_ERROR(LoadStreams());
   return LoadSplits();
 }
@@ -202,6 +205,7 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
       expiring_writes_.Note(effect.key, effect.item, tables());
       kept_items_.NotePut(effect.key, effect.item, tables(), batch);
       recent_keys_.Note(effect.key, entry.index);
+      key_order_.Note(effect.key, /*exists=*/true, batch);
       tables_.NoteWrite(effect.key, entry.index);
       return transactions_.ApplyPut(effect.key, {entry.index, time_us, effect.item});
     case EffectTag::kDelete:
@@ -209,6 +213,7 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
       batch.Delete(SliceOf(effect.key));
       kept_items_.Forget(effect.key, batch);
       recent_keys_.Note(effect.key, entry.index);
+      key_order_.Note(effect.key, /*exists=*/false, batch);
       tables_.NoteWrite(effect.key, entry.index);
       ForgetEndedStream(effect.key);
       transactions_.ApplyDelete(effect.key, entry.index);
@@ -267,6 +272,22 @@ absl::Status PartitionState::AddChangeRecord(const Effect& effect, uint64_t sequ
 void PartitionState::Retired(uint64_t id) {
   purger_.Add(RangesOfIds(id, id));
   redis_key_counts_.Forget(id);
+  key_order_.Forget(id);
+}
+
+bool PartitionState::has_prefixes() const {
+  return HasFeature(place_.registry.cluster_version(), feature::kPrefixes);
+}
+
+absl::Status PartitionState::SortBuckets() {
+  if (!has_prefixes() || !stored().range.has_value()) return absl::OkStatus();
+  for (const auto& [id, use] : tables_.uses()) {
+    const auto table = tables().find(id);
+    if (table != tables().end() &&
+        model::BucketKindOf(table->second->schema.key) == model::BucketKind::kHashed)
+      RETURN_IF_ERROR(key_order_.Begin(id));
+  }
+  return absl::OkStatus();
 }
 
 // The trimmer deletes a stream's mark after its last record.
@@ -278,6 +299,7 @@ void PartitionState::ForgetEndedStream(absl::string_view deleted_key) {
 std::vector<model::KeyRange> PartitionState::UnreachableRanges() const {
   std::vector<model::KeyRange> ranges = foreign_;
   ranges.push_back(CallReceiptKeys());
+  ranges.push_back(KeyOrderRange(0, UINT64_MAX));
   for (const auto& [first, last] : tables().retired().ranges()) {
     for (model::KeyRange& range : RangesOfIds(first, last)) ranges.push_back(std::move(range));
   }

@@ -1,7 +1,8 @@
 // PartitionState is the applied state of one replica: its store, and in-memory copies of the
 // tables, write sessions, eras and locks in it. It changes only by applying log entries, so it is
 // the same on every replica at the same index. The exceptions are unreachable data and old
-// receipts, which each replica deletes at its own pace (purger.h, receipts/call_receipts.h).
+// receipts, which each replica deletes at its own pace (purger.h, receipts/call_receipts.h), and
+// the sorted keys of buckets, which each fills in at its own (execution/key_order.h).
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_STATE_PARTITION_STATE_H_
@@ -18,7 +19,7 @@
 
 #include "absl/types/span.h"
 #include "model/codec/key_codec.h"
-#include "node/execution/recent_keys.h"
+#include "node/execution/reads.h"
 #include "node/execution/table_info.h"
 #include "node/index/delivery.h"
 #include "node/lease/eras.h"
@@ -71,7 +72,14 @@ class PartitionState {
   ExpiringWrites& expiring_writes() { return expiring_writes_; }
   KeptItems& kept_items() { return kept_items_; }
   RecentKeys& recent_keys() { return recent_keys_; }
-  // Returns the key ranges that each replica deletes at its own pace, ordered by their starts.
+  KeyOrder& key_order() { return key_order_; }
+  const KeyOrder& key_order() const { return key_order_; }
+  // Returns whether the cluster has feature::kPrefixes.
+  bool has_prefixes() const;
+  PrefixSources prefix_sources() { return {recent_keys_, key_order_, has_prefixes()}; }
+  // Starts to sort the hashed buckets that have keys here. Errors are the store's.
+  absl::Status SortBuckets();
+  // Returns the key ranges that each replica changes at its own pace, ordered by their starts.
   std::vector<model::KeyRange> UnreachableRanges() const;
   // Returns the ranges that may hold data of the other child of a split.
   const std::vector<model::KeyRange>& foreign_ranges() const { return foreign_; }
@@ -148,6 +156,7 @@ class PartitionState {
   ExpiringWrites expiring_writes_;
   KeptItems kept_items_{place_.store.clock};
   RecentKeys recent_keys_{place_.store.clock};
+  KeyOrder key_order_{*store_};
   WriteObserver write_observer_;
   StoredTables tables_{place_.registry, group_, [this](uint64_t id) { Retired(id); }};
   uint64_t last_index_change_ = 0;

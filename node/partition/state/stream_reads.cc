@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
+#include "model/bucket_keys.h"
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
 #include "node/storage/index_records.h"
@@ -86,6 +88,36 @@ absl::StatusOr<uint64_t> FindTime(const data::v1::ReadChanges& read, uint64_t st
   return start;
 }
 
+// The table of an ordered bucket may have items with other partition keys.
+bool IsOfPrefix(const data::v1::ChangeRecord& record, const data::v1::ReadChanges& read) {
+  if (!read.has_prefix()) return true;
+  const auto find = [&record](absl::string_view name) {
+    return client::FindEncodedAttribute(record.key(), name).value_or(std::nullopt);
+  };
+  const auto key = find(key_value::kBucketKey);
+  const auto partition = find(key_value::kBucketPartition);
+  return key.has_value() && key->is_string() && key->string().starts_with(read.prefix()) &&
+         (!partition.has_value() ||
+          (partition->is_string() && partition->string() == key_value::kBucketPartitionValue));
+}
+
+// Returns the first sequence from `start` on that may be of the prefix, so that the feed of a quiet
+// prefix does not read the records of a busy one.
+uint64_t SkipOtherPrefixes(const data::v1::ReadChanges& read, uint64_t start, uint64_t end,
+                           PartitionState& state) {
+  const std::shared_ptr<const TableInfo> table = state.tables().Get(read.table());
+  if (table == nullptr || read.prefix().empty()) return start;
+  const model::KeyPrefix prefix = model::KeyPrefix::Of(table->schema, read.prefix());
+  data::v1::ChangePosition since = state.recent_keys().Follow(prefix, state.applied_index());
+  since.set_index(std::max<uint64_t>(start >> kChangeOrdinalBits, 1) - 1);
+  const std::optional<RecentKeys::Writes> writes = state.recent_keys().After(prefix, since);
+  if (!writes.has_value()) return start;
+  for (const auto& [index, key] : *writes) {
+    if (prefix.Contains(key)) return std::max(start, std::min(index << kChangeOrdinalBits, end));
+  }
+  return std::max(start, end);
+}
+
 // Appends the records from `start` on, and sets `next` if the page ends before the shard does.
 // Returns INVALID_ARGUMENT if the stream belongs to another table.
 absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start, uint64_t last,
@@ -116,6 +148,7 @@ absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start,
       if (change.target.is_archive) record.set_elapsed_us(change.elapsed_us);
     }
     bytes += change.record.size();
+    if (!IsOfPrefix(record, read)) changes->mutable_records()->RemoveLast();
   }
   return store.CheckIterator(*iterator);
 }
@@ -182,7 +215,7 @@ Footprint FootprintOfChanges(const data::v1::ReadChanges& read, const PartitionS
 }
 
 absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
-                                              const PartitionState& state) {
+                                              PartitionState& state) {
   if (const absl::Status owned = CheckToken(read.first_token(), *state.stored().range);
       !owned.ok()) {
     return StatusResponse(owned);
@@ -196,7 +229,10 @@ absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
   ASSIGN_OR_RETURN(const uint64_t mark, ReadTrimMark(read.stream(), state.store()));
   const uint64_t trimmed = std::clamp(mark, shard.after, shard.last);
   const bool is_at = read.start() == data::v1::ReadChanges::START_AT;
-  if (is_at && trimmed > shard.after && read.sequence() <= trimmed) {
+  // A recovery from lost replicas can take a log back behind a feed's position.
+  const bool is_ahead =
+      read.has_prefix() && read.sequence() > LastSequenceOf(state.applied_index()) + 1;
+  if (is_ahead || (is_at && trimmed > shard.after && read.sequence() <= trimmed)) {
     return ErrorResponse(data::v1::ERROR_TRIMMED,
                          "The stream no longer retains the records at this position");
   }
@@ -212,6 +248,7 @@ absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
     ASSIGN_OR_RETURN(start, FindTime(read, start, changes.end(), iterator.get()));
     RETURN_IF_ERROR(state.store().CheckIterator(*iterator));
   }
+  if (!shard.has_children()) start = SkipOtherPrefixes(read, start, changes.end(), state);
   if (read.start() != data::v1::ReadChanges::START_LATEST && start < changes.end()) {
     const absl::Status added = AddStreamRecords(read, start, shard.last, state.store(), &changes);
     if (absl::IsInvalidArgument(added)) return StatusResponse(added);

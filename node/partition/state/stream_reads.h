@@ -10,7 +10,7 @@ namespace ringleader {
 // The state must have everything that was committed before the request arrived. Errors of the
 // request are in the response; a status that is not OK is the store's.
 absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
-                                              const PartitionState& state);
+                                              PartitionState& state);
 
 // Returns the records that ReadStream will read.
 Footprint FootprintOfChanges(const data::v1::ReadChanges& read, const PartitionState& state);

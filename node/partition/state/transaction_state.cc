@@ -49,9 +49,11 @@ absl::Status TransactionState::ApplyPut(absl::string_view key, const StoredItem&
   const char space = key.empty() ? '\0' : key.front();
   if (space == kLockSpace) {
     const std::optional<ItemAndAttempt> shared = ParseSharedLockKey(key);
+    if (!shared) EraseLock(key.substr(1));
     HeldLock& lock = shared ? shared_locks_[*shared] : locks_[std::string(key.substr(1))];
     ASSIGN_OR_RETURN(lock, DecodeHeldLock(stored));
     lock.is_shared = shared.has_value();
+    if (!shared) ++attempts_[lock.attempt].locks;
   } else if (space == kCommitSpace) {
     commits_[std::string(key.substr(1))] = std::string(stored.item);
   } else if (space == kReceiptSpace) {
@@ -68,7 +70,7 @@ void TransactionState::ApplyDelete(absl::string_view key, uint64_t index) {
     last_deletes_[model::Xxh64(key, 0) % kDeleteBuckets] = index;
   } else if (space == kLockSpace) {
     const std::optional<ItemAndAttempt> shared = ParseSharedLockKey(key);
-    shared ? shared_locks_.erase(*shared) : locks_.erase(std::string(key.substr(1)));
+    shared ? void(shared_locks_.erase(*shared)) : EraseLock(key.substr(1));
   } else if (space == kCommitSpace) {
     commits_.erase(std::string(key.substr(1)));
   }
@@ -80,12 +82,42 @@ void TransactionState::ForEachLock(
   for (const auto& [name, lock] : shared_locks_) visit(name.first, lock);
 }
 
-bool TransactionState::HasWriteLock(const model::KeyRange& keys, uint64_t through) const {
+void TransactionState::EraseLock(absl::string_view key) {
+  const auto lock = locks_.find(key);
+  if (lock == locks_.end()) return;
+  const auto attempt = attempts_.find(lock->second.attempt);
+  attempt->second.has_released = true;
+  if (--attempt->second.locks == 0) attempts_.erase(attempt);
+  locks_.erase(lock);
+}
+
+bool TransactionState::AnyWriteLock(
+    const model::KeyRange& keys,
+    absl::FunctionRef<bool(const std::string&, const HeldLock&)> test) const {
   for (auto lock = locks_.lower_bound(keys.start); lock != locks_.end() && lock->first < keys.limit;
        ++lock) {
-    if (lock->second.writes && lock->second.index <= through) return true;
+    if (lock->second.writes && test(lock->first, lock->second)) return true;
   }
   return false;
+}
+
+bool TransactionState::HasWriteLock(const model::KeyRange& keys, uint64_t through) const {
+  return AnyWriteLock(
+      keys, [through](const std::string&, const HeldLock& lock) { return lock.index <= through; });
+}
+
+bool TransactionState::HasWriteLock(const model::KeyPrefix& prefix, uint64_t through) const {
+  return AnyWriteLock(model::TableRange(prefix.table, {}),
+                      [&](const std::string& key, const HeldLock& lock) {
+                        return lock.index <= through && prefix.Contains(key);
+                      });
+}
+
+bool TransactionState::IsPartlyCommitted(const model::KeyPrefix& prefix) const {
+  return AnyWriteLock(model::TableRange(prefix.table, {}),
+                      [&](const std::string& key, const HeldLock& lock) {
+                        return prefix.Contains(key) && attempts_.at(lock.attempt).has_released;
+                      });
 }
 
 bool TransactionState::IsWriteLocked(absl::string_view key) const {

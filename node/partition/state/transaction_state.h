@@ -14,7 +14,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "model/codec/key_codec.h"
+#include "model/codec/key_prefix.h"
 #include "node/storage/records.h"
 #include "node/storage/store.h"
 #include "ringleader/data/v1/data.pb.h"
@@ -53,7 +53,11 @@ class TransactionState {
 
   // Returns true if a key in `keys` has a write lock from log index `through` or earlier.
   bool HasWriteLock(const model::KeyRange& keys, uint64_t through = UINT64_MAX) const;
+  bool HasWriteLock(const model::KeyPrefix& prefix, uint64_t through = UINT64_MAX) const;
   bool IsWriteLocked(absl::string_view key) const;
+  // Returns true if a transaction has released some of its locks here, and still has a write lock
+  // in the prefix. The commit of large items takes several entries.
+  bool IsPartlyCommitted(const model::KeyPrefix& prefix) const;
   // Returns true if the applied item, whose version is `version` (0: absent), satisfies
   // `unchanged`.
   bool IsUnchanged(absl::string_view key, uint64_t version,
@@ -72,7 +76,17 @@ class TransactionState {
  private:
   static constexpr size_t kDeleteBuckets = 512;
 
+  struct Attempt {
+    size_t locks = 0;  // exclusive ones
+    bool has_released = false;
+  };
+
+  bool AnyWriteLock(const model::KeyRange& keys,
+                    absl::FunctionRef<bool(const std::string&, const HeldLock&)> test) const;
+  void EraseLock(absl::string_view key);
+
   std::map<std::string, HeldLock, std::less<>> locks_;
+  std::map<std::string, Attempt> attempts_;
   std::map<ItemAndAttempt, HeldLock> shared_locks_;
   std::map<std::string, std::string, std::less<>> commits_;
   std::optional<Periods> receipt_periods_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/protocol/request_kind.h"
+#include "model/bucket_keys.h"
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
 #include "node/storage/stream_records.h"
@@ -64,6 +65,8 @@ std::optional<model::Token> UsageMeter::TokenOf(const data::v1::Request& request
   const std::optional<model::TokenRange>& range = context_.state.stored().range;
   if (!range.has_value()) return std::nullopt;
   if (client::KindOfRequest(request) == client::RequestKind::kScan) return range->first;
+  // Every partition gets the query of a hashed prefix, so no cut would divide that load.
+  if (key_value::IsHashedPrefixQuery(request)) return std::nullopt;
   const bool is_transaction = request.transact_write().actions_size() > 0;
   const data::v1::Request& keyed = is_transaction ? request.transact_write().actions(0) : request;
   if (!keyed.has_get() && !keyed.has_put() && !keyed.has_update() && !keyed.has_delete_() &&

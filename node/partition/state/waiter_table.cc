@@ -11,7 +11,8 @@ namespace {
 
 RequestStages::Stage StageOfWait(WaitReason reason) {
   if (reason == WaitReason::kPipeline) return RequestStages::kQueue;
-  return reason == WaitReason::kLease ? RequestStages::kLease : RequestStages::kLock;
+  return reason == WaitReason::kLease || reason == WaitReason::kHold ? RequestStages::kLease
+                                                                     : RequestStages::kLock;
 }
 
 }  // namespace

@@ -27,7 +27,8 @@ enum class WaitReason : uint8_t {
   kPipeline,     // room in the pipeline; the key is empty
   kLease,        // the holders of a key's leases
   kLock,         // a transaction's lock on the key
-  kReservation,  // an older Redis transaction that has reserved the key
+  kReservation,  // an older transaction or update that has reserved the key
+  kHold,         // the readers that hold its prefix; the key is empty
   kAttempt,      // the running attempt of the transaction with this id
   // Reads wait for these.
   kReadLock,         // the write locks on their items; the key is empty

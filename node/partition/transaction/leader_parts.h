@@ -10,6 +10,7 @@
 #include "node/partition/write/cache_leases.h"
 #include "node/partition/write/key_reservations.h"
 #include "node/partition/write/pending_replies.h"
+#include "node/partition/write/prefix_holds.h"
 
 namespace ringleader {
 
@@ -25,6 +26,7 @@ struct LeaderParts {
   PendingReplies& replies;
   ItemLocks& locks;
   KeyReservations& reservations;
+  PrefixHolds& holds;
   CacheLeases& leases;
   BlockedWrites& blocked;
   const IndexSender& indexes;

@@ -100,6 +100,7 @@ void TransactionHome::Execute(WaitingRequest waiting) {
     digest = DigestOfActions(request.transact_write());
     if (AnswerFromReceipt(waiting, transaction, *digest)) return;
   }
+  if (!leader_.holds.empty() && leader_.holds.Await(waiting, plan.keys)) return;
   const auto is_here = [&range](const std::string& key) {
     return range.Contains(model::TokenInKey(key));
   };

@@ -325,6 +325,7 @@ bool TransactionParticipant::AwaitReservation(WaitingRequest& waiting, const std
                                               const data::v1::Request& action) {
   if (!leader_.reservations.Blocks(key, action, waiting.pending)) return false;
   if (leader_.reservations.WaitLeft(waiting.pending) <= Duration(0)) {
+    if (leader_.reservations.IsHeldByUpdate(key)) return false;
     leader_.dispatch(std::move(waiting), Rejection(TransactionConflict()), 0);
   } else {
     leader_.reservations.Wait(key, std::move(waiting));
@@ -342,7 +343,8 @@ void TransactionParticipant::ResumeUnreserved() {
 bool TransactionParticipant::YieldToReservation(WaitingRequest& waiting,
                                                 const TransactionStep& step) {
   for (int i = 0; i < step.keys_size(); ++i) {
-    if (!leader_.reservations.Blocks(step.keys(i).key(), step.actions(i), waiting.pending))
+    if (!leader_.reservations.Blocks(step.keys(i).key(), step.actions(i), waiting.pending) ||
+        leader_.reservations.IsHeldByUpdate(step.keys(i).key()))
       continue;
     data::v1::Response response;
     for (const data::v1::Request& action : step.actions())

@@ -1,10 +1,12 @@
 #include "node/partition/write/cache_leases.h"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "model/codec/collection_key.h"
@@ -25,6 +27,9 @@ constexpr Duration kGatePeriod = std::chrono::seconds(1);
 
 // Paces evictions, which run in each round of maintenance.
 constexpr size_t kEvictedGrantsAtOnce = 4096;
+
+constexpr std::array kPrefixSpaces = {model::KeySpace::kPrefixLease,
+                                      model::KeySpace::kPrefixNotice};
 
 uint32_t WholeMillis(Duration term) {
   return static_cast<uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(term).count());
@@ -63,7 +68,8 @@ CacheLeases::CacheLeases(const ReplicaContext& context, replication::Term term,
       locks_(locks),
       gate_(context.place.options.lease, term, quiet_since, context.state.eras()) {}
 
-// Both keys enter at once, so a write waits for one round trip and not for two.
+// All keys enter at once, so a write waits for one round trip. A new leader does not know which
+// prefixes were leased, so a write of a bucket also waits for the era that all of them share.
 std::optional<std::string> CacheLeases::EnterGate(const std::string& key) {
   if (gate_.IsIdle()) return std::nullopt;
   std::optional<std::string> blocked;
@@ -74,9 +80,27 @@ std::optional<std::string> CacheLeases::EnterGate(const std::string& key) {
   };
   if (!MUTANT("insert-misses-collection") || context_.state.store().Get(key).ok())
     enter(model::CollectionOf(key));
+  if (!MUTANT("write-misses-prefix")) leased_prefixes_.ForEachContaining(key, enter);
+  if (gate_.HasEarlier() && !MUTANT("ignores-prefix-era")) {
+    const auto table = context_.state.tables().Get(model::TableInKey(key));
+    if (table != nullptr && model::BucketKindOf(table->schema.key) != model::BucketKind::kNone)
+      enter(model::LeaseKeysOfTable(model::KeySpace::kPrefixLease, table->record.id).start);
+  }
   enter(key);
   SendInvalidations(to_send);
   return blocked;
+}
+
+void CacheLeases::NotifyWatchers(const replication::Entry& entry) {
+  const std::vector<std::string>* const keys =
+      watched_prefixes_.empty() ? nullptr : pipeline_.KeysOf(entry);
+  if (keys == nullptr || MUTANT("write-sends-no-notice")) return;
+  std::vector<Invalidation> to_send;
+  for (const std::string& key : *keys) {
+    watched_prefixes_.ForEachContaining(
+        key, [&](const std::string& watched) { gate_.Notify(watched, &to_send); });
+  }
+  SendInvalidations(to_send);
 }
 
 void CacheLeases::Recall(absl::string_view collection) {
@@ -122,7 +146,11 @@ void CacheLeases::SendInvalidations(const std::vector<Invalidation>& invalidatio
 bool CacheLeases::MayEndTable(const TableRecord& table) {
   const model::KeyRange range = model::TableRange(table.id, model::TokenRange());
   std::vector<Invalidation> to_send;
-  const bool open = gate_.EnterRange(range.start, range.limit, context_.Now(), &to_send);
+  bool open = gate_.EnterRange(range.start, range.limit, context_.Now(), &to_send);
+  for (const model::KeySpace space : kPrefixSpaces) {
+    const model::KeyRange prefixes = model::LeaseKeysOfTable(space, table.id);
+    open &= gate_.EnterRange(prefixes.start, prefixes.limit, context_.Now(), &to_send);
+  }
   SendInvalidations(to_send);
   if (open) {
     tables_ending_.erase(table.id);
@@ -189,7 +217,10 @@ void CacheLeases::BatchFinished(const Batch& batch) {
     if (gate_.HasEarlier() && context_.state.eras().Before(term_).none()) gate_.EarlierClosed();
   }
   for (const auto& [table, version] : batch.tables) {
-    if (version == kRetiring) gate_.LeaveRange(model::TableRange(table, model::TokenRange()).start);
+    if (version != kRetiring) continue;
+    gate_.LeaveRange(model::TableRange(table, model::TokenRange()).start);
+    for (const model::KeySpace space : kPrefixSpaces)
+      gate_.LeaveRange(model::LeaseKeysOfTable(space, table).start);
   }
 }
 
@@ -286,6 +317,8 @@ void CacheLeases::ForgetGrants(const Instant& now) {
   if (WaiterElapsed(gate_maintained_, now) < kGatePeriod) return;
   gate_maintained_ = now;
   gate_.Maintain(now);
+  for (model::PrefixMap<std::string>* prefixes : {&leased_prefixes_, &watched_prefixes_})
+    prefixes->EraseIf([this](const std::string& key) { return !gate_.Knows(key); });
   CountHeld(gate_.counts());
 }
 
@@ -295,8 +328,36 @@ void CacheLeases::CountHeld(const LeaseGate::Counts& now) {
   gate_counts_ = now;
 }
 
-bool CacheLeases::IsChanging(const std::string& key, const CacheFill& fill,
+// Until the cluster has prefixes, a successor would not wait for their leases. The prefix of an
+// ordered bucket then takes the lease of its collection.
+absl::StatusOr<CacheLeases::Leased> CacheLeases::LeasedBy(const data::v1::Request& read,
+                                                          const TableInfo& table) const {
+  const model::TokenRange& range = *context_.state.stored().range;
+  const data::v1::Query& query = read.query();
+  Leased leased;
+  ASSIGN_OR_RETURN(leased.key, read.has_query() ? CollectionOfQuery(query, table, range)
+                                                : ItemKeyOf(read.get().key(), table, range));
+  if (!query.has_prefix()) return leased;
+  leased.is_notice = query.prefix().purpose() == data::v1::Prefix::PURPOSE_NOTICE;
+  if (!leased.is_notice && !context_.state.has_prefixes()) {
+    if (model::BucketKindOf(table.schema.key) == model::BucketKind::kOrdered) return leased;
+    return absl::UnimplementedError("the cluster has no leases on prefixes yet");
+  }
+  leased.prefix = model::KeyPrefix::Of(table.schema, query.prefix().text());
+  leased.key = model::LeaseKeyOf(
+      leased.is_notice ? model::KeySpace::kPrefixNotice : model::KeySpace::kPrefixLease,
+      *leased.prefix, context_.group);
+  return leased;
+}
+
+bool CacheLeases::IsChanging(const Leased& leased, const CacheFill& fill,
                              const TableInfo& table) const {
+  const std::string& key = leased.key;
+  if (leased.is_notice) return false;
+  if (leased.prefix.has_value()) {
+    return (pipeline_.IsPendingIn(*leased.prefix) && !MUTANT("grants-written-prefix")) ||
+           (locks_.ForbidsPrefixLease(*leased.prefix) && !MUTANT("grants-locked-prefix"));
+  }
   if (!fill.request.has_query()) {
     return pipeline_.IsPending(key) || (locks_.ForbidsLease(key) && !MUTANT("grants-locked-item"));
   }
@@ -330,19 +391,19 @@ LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const Ca
     return Refusal::kOff;
   const model::TokenRange& range = *context_.state.stored().range;
   const bool is_query = fill.request.has_query();
-  const absl::StatusOr<std::string> key =
-      is_query ? CollectionOfQuery(fill.request.query(), *table, range)
-               : ItemKeyOf(fill.request.get().key(), *table, range);
-  if (!key.ok()) return Refusal::kOff;
+  const absl::StatusOr<Leased> leased = LeasedBy(fill.request, *table);
+  if (absl::IsUnimplemented(leased.status())) return Refusal::kNoEra;
+  if (!leased.ok()) return Refusal::kOff;
+  const std::string& key = leased->key;
   CapacityLimits* const capacity = context_.CapacityOf(fill.request);
-  if (capacity != nullptr && capacity->CheckRead(model::TableInKey(*key)).has_value())
+  if (capacity != nullptr && capacity->CheckRead(model::TableInKey(key)).has_value())
     return Refusal::kOff;
   const Instant now = context_.Now();
   const Eras& eras = context_.state.eras();
   const Refusal refusal =
-      gate_.RefusalOf(fill.session, *key, *confirmed, now, IsChanging(*key, fill, *table), eras);
+      gate_.RefusalOf(fill.session, key, *confirmed, now, IsChanging(*leased, fill, *table), eras);
   if (refusal == Refusal::kNoEra) {
-    eras_wanted_.insert(EraBucketOf(*key));
+    eras_wanted_.insert(EraBucketOf(key));
     TendEras();
   }
   has_met_bound_ |= refusal == Refusal::kSessions || refusal == Refusal::kHolders ||
@@ -350,8 +411,9 @@ LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const Ca
                      gate_.CountsOf(fill.session).keys < options.lease.session_keys_max);
   if (refusal != Refusal::kNone) return refusal;
   Store& store = context_.state.store();
-  auto response = is_query ? Read(fill.request, *table, range, store, &context_.state.recent_keys())
-                           : ReadWholeItem(*key, store);
+  const PrefixSources prefixes = context_.state.prefix_sources();
+  auto response =
+      is_query ? Read(fill.request, *table, range, store, &prefixes) : ReadWholeItem(key, store);
   if (!response.ok()) {
     store.MarkDamaged(response.status());
     return Refusal::kOff;
@@ -360,9 +422,11 @@ LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const Ca
   if (is_query && response->page().ByteSizeLong() > client::kCachedPageBytesMax)
     return Refusal::kTooLarge;
   const LeaseGate::Answer answer =
-      gate_.Grant(fill.session, *key, fill.number, *confirmed, now, /*pending=*/false, eras);
+      gate_.Grant(fill.session, key, fill.number, *confirmed, now, /*pending=*/false, eras);
   CHECK(answer.refusal == Refusal::kNone);
-  AnswerGranted(fill, *key, answer.life, *std::move(response));
+  if (leased->prefix.has_value())
+    (leased->is_notice ? watched_prefixes_ : leased_prefixes_)[*leased->prefix] = key;
+  AnswerGranted(fill, key, answer.life, *std::move(response));
   return Refusal::kNone;
 }
 

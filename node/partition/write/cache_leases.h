@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "model/codec/key_prefix.h"
 #include "node/lease/lease_gate.h"
 #include "node/partition/write/item_locks.h"
 #include "node/partition/write/write_pipeline.h"
@@ -27,9 +28,11 @@ class CacheLeases {
   CacheLeases(const ReplicaContext& context, replication::Term term, const Instant& quiet_since,
               WritePipeline& pipeline, const ItemLocks& locks);
 
-  // Returns nothing if no cache holds the item or its collection. Otherwise invalidates the copies,
-  // and returns the blocked key on which the write must be parked.
+  // Returns nothing if no cache holds the item, its collection or one of its prefixes. Otherwise
+  // invalidates the copies, and returns the blocked key on which the write must be parked.
   std::optional<std::string> EnterGate(const std::string& key);
+  // Sends the notices for an entry that has been applied, before the pipeline forgets it.
+  void NotifyWatchers(const replication::Entry& entry);
   // Invalidates the cached pages of one collection of a global index, and blocks nothing.
   void Recall(absl::string_view collection);
   // Does the same for all global indexes of a table whose definition is about to change.
@@ -75,8 +78,15 @@ class CacheLeases {
     Instant target_asked;   // for the current target
   };
 
+  struct Leased {
+    std::string key;
+    std::optional<model::KeyPrefix> prefix = {};
+    bool is_notice = false;
+  };
+
+  absl::StatusOr<Leased> LeasedBy(const data::v1::Request& read, const TableInfo& table) const;
   void SendInvalidations(const std::vector<Invalidation>& invalidations);
-  bool IsChanging(const std::string& key, const CacheFill& fill, const TableInfo& table) const;
+  bool IsChanging(const Leased& leased, const CacheFill& fill, const TableInfo& table) const;
   void AnswerGranted(const CacheFill& fill, const std::string& key, Duration life,
                      data::v1::Response response);
   void EvictLapsed(const Instant& now);
@@ -90,6 +100,9 @@ class CacheLeases {
   WritePipeline& pipeline_;
   const ItemLocks& locks_;
   LeaseGate gate_;
+  // The gate's keys of the prefixes that may have holders.
+  model::PrefixMap<std::string> leased_prefixes_;
+  model::PrefixMap<std::string> watched_prefixes_;
   Instant gate_maintained_;
   LeaseGate::Counts gate_counts_;  // as the node's metrics have them
   std::set<uint16_t> eras_wanted_;

@@ -75,6 +75,14 @@ bool ItemLocks::ForbidsCollectionLease(const std::string& collection) const {
          context_.state.transactions().HasWriteLock(keys, UINT64_MAX);
 }
 
+bool ItemLocks::ForbidsPrefixLease(const model::KeyPrefix& prefix) const {
+  const auto is_within = [&prefix](const auto& reserved) {
+    return prefix.Contains(reserved.first);
+  };
+  return std::ranges::any_of(*reserved_, is_within) ||
+         context_.state.transactions().HasWriteLock(prefix);
+}
+
 std::shared_ptr<void> ItemLocks::Reserve(std::vector<std::string> keys) {
   for (const std::string& key : keys) ++(*reserved_)[key];
   return {reserved_.get(), [reserved = reserved_, held = std::move(keys)](void*) {

@@ -48,7 +48,9 @@ class ItemLocks {
   bool ForbidsLease(const std::string& key) const;
   // Returns true if an item of the collection is reserved or has an applied write lock.
   bool ForbidsCollectionLease(const std::string& collection) const;
-  // Forbids leases on `keys` and their collections for as long as the returned object lives.
+  bool ForbidsPrefixLease(const model::KeyPrefix& prefix) const;
+  // Forbids leases on `keys`, their collections and their prefixes for as long as the returned
+  // object lives.
   std::shared_ptr<void> Reserve(std::vector<std::string> keys);
 
   // Puts a write into the WaiterTable until the lock on `key` is gone. With `shares`, it only

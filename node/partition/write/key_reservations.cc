@@ -14,9 +14,10 @@ size_t ReservedBytesOf(const std::string& key) { return 2 * key.size() + 160; }
 
 }  // namespace
 
-bool KeyReservations::Take(const Age& age, const std::vector<std::string>& keys) {
+bool KeyReservations::Take(const Age& age, const std::vector<std::string>& keys, bool is_update) {
   const Instant now = context_.Now();
-  Holder& holder = holders_.try_emplace(age, Holder{now, now}).first->second;
+  Holder& holder = holders_.try_emplace(age, Holder{now, now, is_update}).first->second;
+  if (is_update) holder.renewed = now;  // its turn begins when it has stopped waiting
   bool is_ready = true;
   for (const std::string& key : keys) {
     const auto held = ages_.find(key);

@@ -1,6 +1,6 @@
-// KeyReservations lets a Redis transaction that has lost a conflict finish: other writers of the
-// keys that it has read wait for it (node/transactions.md). Commits still compare versions, so a
-// reservation may be lost at any time, and all of them end with the term.
+// KeyReservations lets a Redis transaction or a bucket's update that has lost a conflict finish:
+// other writers of the keys that it has read wait for it (node/transactions.md). Commits still
+// compare versions, so a reservation may be lost at any time, and all of them end with the term.
 //
 // Invariants
 //   1. A key has at most one holder.
@@ -35,8 +35,9 @@ class KeyReservations {
       : context_(context), pipeline_(pipeline), locks_(locks), on_release_(std::move(on_release)) {}
 
   // Takes those of the keys that no older transaction holds. Returns true if it has them all, and
-  // none has a lock or an unapplied write.
-  bool Take(const Age& age, const std::vector<std::string>& keys);
+  // none has a lock or an unapplied write. The reservation of an update only delays other writers,
+  // and never makes one fail.
+  bool Take(const Age& age, const std::vector<std::string>& keys, bool is_update);
   void Renew(const Age& age);
   void Release(const Age& age);
   // Ends the reservation of a key that `action` has locked or written.
@@ -46,6 +47,8 @@ class KeyReservations {
   // the holders that came to this partition after its request.
   bool Blocks(const std::string& key, const data::v1::Request& action,
               const PendingRequest& pending) const;
+  // The key must have a holder.
+  bool IsHeldByUpdate(const std::string& key) const { return holders_.at(ages_.at(key)).is_update; }
   // Returns how much longer a request may wait for reserved keys.
   Duration WaitLeft(const PendingRequest& pending) const;
   // Puts a write that the key blocks into the WaiterTable, until the key changes hands.
@@ -59,6 +62,7 @@ class KeyReservations {
   struct Holder {
     Instant since;
     Instant renewed;
+    bool is_update = false;
     std::set<std::string> keys = {};
   };
 

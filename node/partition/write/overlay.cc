@@ -21,6 +21,21 @@ const Overlay::Version* Overlay::Find(absl::string_view key) const {
   return found == versions_.end() ? nullptr : &found->second.back();
 }
 
+bool Overlay::Touches(const model::KeyPrefix& prefix) const {
+  for (const auto& [batch, keys] : keys_) {
+    for (absl::string_view key : keys) {
+      if (!key.empty() && key.front() == kLockSpace) key.remove_prefix(1);
+      if (prefix.Contains(key)) return true;
+    }
+  }
+  return false;
+}
+
+const std::vector<std::string>* Overlay::KeysOf(uint64_t batch) const {
+  const auto found = keys_.find(batch);
+  return found == keys_.end() ? nullptr : &found->second;
+}
+
 void Overlay::Add(const std::string& key, uint64_t batch, std::optional<std::string> item) {
   CHECK(keys_.empty() || keys_.rbegin()->first <= batch);
   auto& versions = versions_[key];

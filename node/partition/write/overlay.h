@@ -19,6 +19,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/string_view.h"
+#include "model/codec/key_prefix.h"
 
 namespace ringleader {
 
@@ -36,6 +37,10 @@ class Overlay {
   bool MayTouch(absl::string_view collection) const {
     return keys_by_token_[SlotOf(collection)] != 0;
   }
+  // Returns true if an item of the prefix, or its lock, has a version here.
+  bool Touches(const model::KeyPrefix& prefix) const;
+  // Returns the keys that `batch` has written, or null.
+  const std::vector<std::string>* KeysOf(uint64_t batch) const;
   // `batch` is at least the highest so far.
   void Add(const std::string& key, uint64_t batch, std::optional<std::string> item);
   // The store has everything up to `batch`.

@@ -47,6 +47,12 @@ class WritePipeline {
   absl::StatusOr<std::optional<std::string>> CurrentItem(const std::string& key, uint64_t* seen);
   bool IsPending(absl::string_view key) const { return overlay_.Find(key) != nullptr; }
   bool MayBePendingIn(absl::string_view collection) const { return overlay_.MayTouch(collection); }
+  bool IsPendingIn(const model::KeyPrefix& prefix) const { return overlay_.Touches(prefix); }
+  // Returns the keys that an entry of this pipeline writes, or null. TakeApplied ends them.
+  const std::vector<std::string>* KeysOf(const replication::Entry& entry) const {
+    const bool is_next = !in_flight_.empty() && in_flight_.front().position.index == entry.index;
+    return is_next ? overlay_.KeysOf(in_flight_.front().number) : nullptr;
+  }
   // Returns the newest unapplied value under `key`, or null.
   const Overlay::Version* FindPending(absl::string_view key) const { return overlay_.Find(key); }
   WriteOutcome* FindAttempt(const SessionSequence& sequence);

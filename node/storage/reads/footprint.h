@@ -26,7 +26,7 @@ struct Footprint {
   uint32_t records_max = 0;         // 0: only its bytes limit the page
   uint64_t bytes_max = 1280 << 10;  // 1 MiB of items takes somewhat more in the store
   // If set, it returns the key of the item that a record refers to. Any thread may call it.
-  std::function<std::string(absl::string_view value)> referred_key;
+  std::function<std::string(absl::string_view key, absl::string_view value)> referred_key;
 
   // If set, it makes the reads whose keys depend on stored data. Any thread may call it. Without a
   // page, it also runs in the check on the applier, and may then only get keys.

@@ -54,8 +54,10 @@ uint64_t SharedReader::LoadPage(const Footprint& footprint) {
     footprint.backward ? at.SeekToLast() : at.SeekToFirst();
     for (uint32_t records = 1; at.Valid(); ++records) {
       bytes += at.value().size();
-      if (footprint.referred_key)
-        bytes += Get(footprint.referred_key(ViewOf(at.value()))).value_or("").size();
+      if (footprint.referred_key) {
+        const std::string key = footprint.referred_key(ViewOf(at.key()), ViewOf(at.value()));
+        bytes += Get(key).value_or("").size();
+      }
       if (records == footprint.records_max || bytes >= footprint.bytes_max) break;
       footprint.backward ? at.Prev() : at.Next();
     }

@@ -35,14 +35,15 @@ std::string TopText(const meta::InspectRequest& request, const meta::ActivityRep
   if (report.tables().empty())
     return absl::StrCat("No ", request.by_throttled() ? "throttled " : "",
                         "requests in the last 30 seconds.\n");
-  Table tables({"table", "reads/s", "writes/s", "throttled/s", "node ms/s"});
+  Table tables({"table", "reads/s", "cached/s", "writes/s", "throttled/s", "node ms/s"});
   for (const meta::Contributor& row : report.tables())
-    tables.Add({SubjectTable(row.subject()), OneDecimal(row.reads()), OneDecimal(row.writes()),
-                OneDecimal(row.throttled()), OneDecimal(1000 * row.busy())});
-  Table keys({"table", "reads/s", "writes/s", "throttled/s", "key"});
+    tables.Add({SubjectTable(row.subject()), OneDecimal(row.reads()), OneDecimal(row.cached()),
+                OneDecimal(row.writes()), OneDecimal(row.throttled()),
+                OneDecimal(1000 * row.busy())});
+  Table keys({"table", "reads/s", "cached/s", "writes/s", "throttled/s", "key"});
   for (const meta::Contributor& row : report.keys())
-    keys.Add({SubjectTable(row.subject()), OneDecimal(row.reads()), OneDecimal(row.writes()),
-              OneDecimal(row.throttled()), SubjectKey(row.subject())});
+    keys.Add({SubjectTable(row.subject()), OneDecimal(row.reads()), OneDecimal(row.cached()),
+              OneDecimal(row.writes()), OneDecimal(row.throttled()), SubjectKey(row.subject())});
   return absl::StrCat(tables.Text(), "\n", keys.Text());
 }
 

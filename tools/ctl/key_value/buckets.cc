@@ -35,7 +35,9 @@ struct BucketArguments {
   uint32_t ttl_s = 0;
   uint32_t term_s = KeepOptions().term / std::chrono::seconds(1);
   int64_t by = 1;
-  bool is_ordered = false;
+  BucketOptions options;
+  BucketPageOptions page;
+  FeedOptions feed;
   bool is_prefix = false;
   bool if_absent = false;
   std::optional<ReadVersion> if_version;
@@ -45,14 +47,25 @@ struct BucketArguments {
   std::vector<std::string> present;
   KeyPairs puts;
   std::vector<std::string> deletes;
+  std::vector<std::pair<std::string, int64_t>> increments;
 };
+
+model::JsonWriter& AddExpiry(model::JsonWriter& json, const std::optional<ExpiryTime>& expires_at) {
+  return expires_at.has_value()
+             ? json.Integer("expires_at_ms", expires_at->time_since_epoch().count())
+             : json;
+}
+
+model::JsonWriter& AddEntry(model::JsonWriter& json, const BucketEntry& entry) {
+  json.Text("version", absl::StrCat(entry.version.number()));
+  return AddExpiry(AddValue(json, entry.value), entry.expires_at);
+}
 
 std::string EntryJson(const std::optional<BucketEntry>& entry) {
   auto json = model::JsonWriter::Spaced();
   json.Boolean("found", entry.has_value());
   if (!entry.has_value()) return json.Line();
-  json.Text("version", absl::StrCat(entry->version.number()));
-  return AddValue(json, entry->value).Line();
+  return AddEntry(json, *entry).Line();
 }
 
 std::string EntriesJson(const BucketEntries& entries, bool is_watched) {
@@ -128,11 +141,12 @@ absl::Status DeleteKey(Context& context, const BucketHandle& bucket,
 // The sum is text in JSON, as `kv get` prints it.
 absl::Status IncrementKey(Context& context, const BucketHandle& bucket,
                           const BucketArguments& arguments) {
-  ASSIGN_OR_RETURN(const int64_t sum, bucket.Increment(arguments.key, arguments.by,
-                                                       std::chrono::seconds(arguments.ttl_s)));
-  return PrintNow(context.is_json()
-                      ? model::JsonWriter::Spaced().Text("value", absl::StrCat(sum)).Line()
-                      : absl::StrCat(sum, "\n"));
+  ASSIGN_OR_RETURN(
+      const BucketCounter sum,
+      bucket.IncrementCounter(arguments.key, arguments.by, std::chrono::seconds(arguments.ttl_s)));
+  if (!context.is_json()) return PrintNow(absl::StrCat(sum.value, "\n"));
+  auto json = model::JsonWriter::Spaced();
+  return PrintNow(AddExpiry(json.Text("value", absl::StrCat(sum.value)), sum.expires_at).Line());
 }
 
 absl::Status TouchKey(Context& context, const BucketHandle& bucket,
@@ -163,6 +177,8 @@ absl::Status CommitKeys(Context&, const BucketHandle& bucket, const BucketArgume
       return MakeError(ErrorKind::kValidation, "--put and --delete both name the key " + key);
     transaction.Put(key, value, std::chrono::seconds(arguments.ttl_s));
   }
+  for (const auto& [key, by] : arguments.increments)
+    transaction.Increment(key, by, std::chrono::seconds(arguments.ttl_s));
   return transaction.Commit();
 }
 
@@ -173,6 +189,58 @@ absl::Status PrintEntries(Context& context, const BucketHandle& bucket,
   for (const auto& [key, value] : entries.values)
     Print(absl::StrCat(OnOneLine(key), "\t", OnOneLine(value), "\n"));
   return PrintNow("");
+}
+
+absl::Status PrintPage(Context& context, const BucketHandle& bucket,
+                       const BucketArguments& arguments) {
+  ASSIGN_OR_RETURN(const BucketPage page, bucket.Page(arguments.key, arguments.page));
+  if (context.is_json()) {
+    auto json = model::JsonWriter::Spaced();
+    json.Array("entries");
+    for (const auto& [key, entry] : page.entries)
+      AddEntry(json.Object().Text("key", key), entry).End();
+    json.End();
+    return PrintNow((page.next.empty() ? json : json.Text("next", page.next)).Line());
+  }
+  for (const auto& [key, entry] : page.entries)
+    Print(absl::StrCat(OnOneLine(key), "\t", OnOneLine(entry.value), "\n"));
+  RETURN_IF_ERROR(PrintNow(""));
+  if (!page.next.empty())
+    std::cerr << "ringctl: more keys follow " << OnOneLine(page.next) << "; pass it to --after\n";
+  return absl::OkStatus();
+}
+
+std::string BatchText(const Context& context, const ChangeBatch& batch) {
+  auto json = model::JsonWriter::Spaced();
+  json.Array("changes");
+  std::string text;
+  for (const BucketChange& change : batch.changes) {
+    const char* const kind = change.value.has_value() ? "put"
+                             : change.expired         ? "expire"
+                                                      : "delete";
+    if (!context.is_json()) {
+      absl::StrAppend(&text, kind, "\t", OnOneLine(change.key),
+                      change.value.has_value() ? "\t" + OnOneLine(*change.value) : "", "\n");
+      continue;
+    }
+    json.Object().Text("kind", kind).Text("key", change.key);
+    if (change.value.has_value()) AddValue(json, *change.value);
+    if (change.old_value.has_value()) AddValue(json, *change.old_value, "old_value");
+    AddExpiry(json, change.expires_at).End();
+  }
+  return context.is_json() ? json.End().Text("position", batch.position).Line()
+                           : absl::StrCat(text, "position\t", batch.position, "\n");
+}
+
+absl::Status PrintChanges(Context& context, const BucketHandle& bucket,
+                          const BucketArguments& arguments) {
+  ASSIGN_OR_RETURN(BucketFeed feed, bucket.Changes(arguments.key, arguments.feed));
+  for (WatchPrinter printer;;) {
+    RETURN_IF_ERROR(printer.Check());
+    const absl::StatusOr<ChangeBatch> batch = feed.Next(std::chrono::milliseconds(100));
+    if (!batch.ok()) printer.Show(batch.status());
+    if (batch.ok() && !batch->changes.empty()) printer.Show(BatchText(context, *batch));
+  }
 }
 
 absl::Status ListKeys(Context& context, const BucketHandle& bucket,
@@ -245,8 +313,10 @@ CLI::App* BucketCommands::Add(const char* name, decltype(&PutKey) run, const cha
   const bool creates =
       run == &CreateBucket || run == &PutKey || run == &IncrementKey || run == &KeepKey;
   if (creates) {
-    command->add_flag("--ordered", arguments_->is_ordered,
-                      "Create an ordered bucket, and fail if a hashed one exists");
+    command->add_flag("--ordered", arguments_->options.ordered,
+                      "Keep all keys of a new bucket in one partition");
+    command->add_flag("--history", arguments_->options.history,
+                      "Record the bucket's changes from now on, for `kv changes`");
   }
   command->callback([&context = context_, arguments = arguments_, run, creates] {
     context.run = [&context, arguments, run, creates]() -> absl::Status {
@@ -254,13 +324,13 @@ CLI::App* BucketCommands::Add(const char* name, decltype(&PutKey) run, const cha
       ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
       const bool is_new = !KnownKey(*connection, arguments->bucket).has_value();
       ASSIGN_OR_RETURN(const BucketHandle bucket,
-                       creates ? connection->OpenBucket(arguments->bucket, {arguments->is_ordered})
+                       creates ? connection->OpenBucket(arguments->bucket, arguments->options)
                                : connection->OpenExistingBucket(arguments->bucket));
       if (creates && is_new && run != &CreateBucket)
         context.Warn(absl::StrCat("the bucket ", bucket.name(), " did not exist, and was created"));
       if (run == &DeleteKey && arguments->is_prefix)
         RETURN_IF_ERROR(CheckLeavesKeys(*connection, bucket, arguments->key));
-      if (run == &WatchKey || run == &KeepKey) interruption.emplace();
+      if (run == &WatchKey || run == &KeepKey || run == &PrintChanges) interruption.emplace();
       return run(context, bucket, *arguments);
     };
   });
@@ -326,23 +396,34 @@ void BucketCommands::AddTransaction() {
   add("--if-present", arguments_->present, "A key: fail if it is missing");
   add("--put", arguments_->puts, "A key and a value to store");
   add("--delete", arguments_->deletes, "A key to delete");
+  add("--increment", arguments_->increments, "A key and an amount to add");
   commit->add_option("--ttl-s", arguments_->ttl_s, "The lifetime of each value, in seconds");
 }
 
 void BucketCommands::AddReads() {
   AddWithKey("get", &GetKey, "Print a value unchanged. The exit code is 3 if the key is missing");
-  for (CLI::App* listing :
-       {Add("list", &ListKeys, "Print the keys. Only an ordered bucket sorts them"),
-        Add("entries", &PrintEntries,
-            "Print the keys in order, each with a tab and its value. Control characters and "
-            "backslashes are escaped")}) {
+  CLI::App* list = Add("list", &ListKeys, "Print the keys in order");
+  CLI::App* entries = Add(
+      "entries", &PrintEntries,
+      "Print the keys in order as one state, each with a tab and its value. Control characters and "
+      "backslashes are escaped");
+  CLI::App* page = Add("page", &PrintPage, "Print some keys in order, as `entries` does");
+  page->add_option("--after", arguments_->page.after, "Begin after this key");
+  page->add_option("--limit", arguments_->page.limit, "The number of keys, up to 10,000")
+      ->capture_default_str();
+  page->add_flag("--reverse", arguments_->page.reverse, "Go from the last key to the first");
+  CLI::App* changes = Add(
+      "changes", &PrintChanges,
+      "Print the present entries, and then every change. A line with a position ends each batch");
+  changes->add_option("--after", arguments_->feed.after,
+                      "Print only the changes after this position");
+  for (CLI::App* listing : {list, entries, page, changes})
     listing->add_option("prefix", arguments_->key, "Print only the keys that start with this");
-  }
   AddWithKey("watch", &WatchKey,
              "Print a key's value, and then its later ones. A line break follows each, and a "
              "missing key is an empty line")
       ->add_flag("--prefix", arguments_->is_prefix,
-                 "Watch all keys of an ordered bucket that start with the key. Each changed key is "
+                 "Watch all keys that start with the key. Each changed key is "
                  "a line, and an empty line ends each state");
 }
 

@@ -37,9 +37,10 @@ std::string OnOneLine(absl::string_view bytes) {
   return line;
 }
 
-model::JsonWriter& AddValue(model::JsonWriter& json, absl::string_view bytes) {
-  return model::IsUtf8(bytes) ? json.Text("value", bytes)
-                              : json.Text("value_base64", absl::Base64Escape(bytes));
+model::JsonWriter& AddValue(model::JsonWriter& json, absl::string_view bytes,
+                            absl::string_view name) {
+  return model::IsUtf8(bytes) ? json.Text(name, bytes)
+                              : json.Text(absl::StrCat(name, "_base64"), absl::Base64Escape(bytes));
 }
 
 }  // namespace ringleader::ctl

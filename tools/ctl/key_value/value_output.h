@@ -17,8 +17,9 @@ absl::Status PrintCount(const Context& context, absl::string_view name, uint64_t
 
 // Escapes backslashes and control characters, and bytes that are not UTF-8.
 std::string OnOneLine(absl::string_view bytes);
-// Adds the member `value`, or `value_base64` if the bytes are not UTF-8.
-model::JsonWriter& AddValue(model::JsonWriter& json, absl::string_view bytes);
+// Adds the member `name`, which ends in `_base64` if the bytes are not UTF-8.
+model::JsonWriter& AddValue(model::JsonWriter& json, absl::string_view bytes,
+                            absl::string_view name = "value");
 
 }  // namespace ringleader::ctl
 

@@ -19,12 +19,14 @@ void WatchPrinter::Show(const absl::StatusOr<std::string>& text) {
   failure_.Update(status);
 }
 
+absl::Status WatchPrinter::Check() {
+  RETURN_IF_ERROR(Interruption::Check());
+  const MutexLock lock(mutex_);
+  return failure_;
+}
+
 absl::Status WatchPrinter::AwaitEnd() {
-  for (;; BlockFor(std::chrono::milliseconds(50))) {
-    RETURN_IF_ERROR(Interruption::Check());
-    const MutexLock lock(mutex_);
-    RETURN_IF_ERROR(failure_);
-  }
+  for (;; BlockFor(std::chrono::milliseconds(50))) RETURN_IF_ERROR(Check());
 }
 
 }  // namespace ringleader::ctl

@@ -23,7 +23,8 @@ class WatchPrinter {
   }
   // Prints a state or a transient error. Any other error ends the command.
   void Show(const absl::StatusOr<std::string>& text);
-  // Returns the error that ends the command.
+  // These return the error that ends the command. The second waits for one.
+  absl::Status Check();
   absl::Status AwaitEnd();
 
  private:

@@ -7,9 +7,10 @@
 #include "client/calls/client_request.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/bucket_lifetimes.h"
-#include "client/key_value/bucket_prefixes.h"
 #include "client/key_value/open_table.h"
-#include "client/protocol/cache_frames.h"
+#include "client/key_value/prefixes/prefix_entries.h"
+#include "client/key_value/prefixes/prefix_reader.h"
+#include "client/key_value/value_messages.h"
 #include "client/routing/incarnation.h"
 #include "model/large_items.h"
 #include "ringleader/kv/v1/kv.pb.h"
@@ -22,13 +23,15 @@ constexpr Duration kLifetimeTrust = std::chrono::seconds(1);
 constexpr absl::string_view kExpiring = "expiring";
 constexpr Duration kLargePrefixPause = std::chrono::seconds(10);
 constexpr size_t kLargePrefixesMax = 4096;
+// The memory of the entries, and the bytes of their response.
+constexpr uint64_t kAgentEntriesBytesMax = 8 << 20;
+constexpr uint64_t kAgentListBytesMax = 3 << 20;
 
 // `began` precedes the judgement of the lifetimes.
 BucketReads::Answer AnswerWith(const google::protobuf::MessageLite& response,
-                               const key_value::Lifetimes& lifetimes, const Instant& began) {
-  if (lifetimes.is_in_doubt()) return {kExpiring};
+                               std::optional<Duration> certain_for, const Instant& began) {
   BucketReads::Answer answer{.body = response.SerializeAsString()};
-  if (const std::optional<Duration> certain_for = lifetimes.certain_for())
+  if (certain_for.has_value())
     answer.expires_boot = began.boot + std::min(*certain_for, kLifetimeTrust);
   return answer;
 }
@@ -53,7 +56,7 @@ std::optional<key_value::OpenedTable> FindBucket(client::Connection& connection,
   if (table == nullptr || !runtime.ok() || model::IsReservedTable(name) ||
       table->description.state() != coordinator::v1::TABLE_STATE_ACTIVE)
     return std::nullopt;
-  const key_value::TableShape& shape = key_value::BucketShape(/*must_be_ordered=*/false);
+  const key_value::TableShape& shape = key_value::BucketShape();
   const std::string& expiry = table->schema.expiry_attribute;
   if (std::ranges::find(shape.keys, table->schema.key) == shape.keys.end() ||
       (!expiry.empty() && expiry != key_value::kBucketExpiry))
@@ -72,12 +75,12 @@ BucketReads::Answer AnswerOfGets(const key_value::OpenedTable& bucket,
     if (!read.ok()) return {"error"};
     kv::v1::Value& value = *batch.add_values();
     if (!read->found || !lifetimes.IsLive(read->item)) continue;
-    value.set_found(true);
-    value.set_version(read->version().number());
-    value.set_value(key_value::TakeBucketValue(read->item));
+    key_value::SetValue(
+        key_value::TakeBucketEntry(read->item, read->version(), bucket.runtime().clock()), value);
   }
-  return is_batch ? AnswerWith(batch, lifetimes, began)
-                  : AnswerWith(batch.values(0), lifetimes, began);
+  if (lifetimes.is_in_doubt()) return {kExpiring};
+  return is_batch ? AnswerWith(batch, lifetimes.certain_for(), began)
+                  : AnswerWith(batch.values(0), lifetimes.certain_for(), began);
 }
 
 void ReadKeys(const key_value::OpenedTable& bucket, TicketedPath& path,
@@ -114,17 +117,14 @@ void ReadKeys(const key_value::OpenedTable& bucket, TicketedPath& path,
   }
 }
 
-BucketReads::Answer AnswerOfPage(const key_value::OpenedTable& bucket, QueryPage page) {
-  const Instant began = bucket.runtime().clock().Now();
-  key_value::Lifetimes lifetimes(bucket.runtime().clock());
+kv::v1::ListResponse ListOf(const std::map<std::string, std::string>& values) {
   kv::v1::ListResponse listed;
-  for (Item& item : page.items) {
-    if (!lifetimes.IsLive(item)) continue;
+  for (const auto& [key, value] : values) {
     kv::v1::Entry& entry = *listed.add_entries();
-    entry.set_key(Get<std::string>(item, key_value::kBucketKey).value_or(""));
-    entry.set_value(key_value::TakeBucketValue(item));
+    entry.set_key(key);
+    entry.set_value(value);
   }
-  return AnswerWith(listed, lifetimes, began);
+  return listed;
 }
 
 }  // namespace
@@ -146,46 +146,53 @@ void BucketReads::Read(client::Connection& connection, TicketedPath& path,
   ReadKeys(*bucket, path, keys, /*is_batch=*/operation == "kv.BatchGet", std::move(done));
 }
 
+// A probe of each part takes the prefix's lease, and gives the ticket its claims. Entries that are
+// read afterwards are current for as long as those claims hold, wherever their pages come from.
 void BucketReads::ReadPrefix(const key_value::OpenedTable& bucket, TicketedPath& path,
-                             const std::string& prefix, Done done) {
-  if (!bucket.is_ordered()) return done({"ineligible"});
-  absl::StatusOr<data::v1::Request> query = key_value::WatchedPrefix(bucket, prefix);
-  if (!query.ok()) return done({"error"});
-  query->mutable_query()->set_consistency(data::v1::CONSISTENCY_LINEARIZABLE);
-  const std::string name = absl::StrCat(bucket.name(), "\n", prefix);
-  const auto large = large_until_.find(name);
+                             const std::string& text, Done done) {
+  const absl::StatusOr<key_value::BucketPrefix> prefix = key_value::BucketPrefix::Of(bucket, text);
+  if (!prefix.ok()) return done({"error"});
+  const std::vector<key_value::PrefixPart> parts = prefix->Parts(path.router().map());
+  if (parts.size() > key_value::kCachedPartsMax ||
+      (!bucket.is_ordered() && !key_value::RequirePrefixes(path.router().map(), "").ok()))
+    return done({"ineligible"});
+  const auto large = large_until_.find({bucket.name(), text});
   if (large != large_until_.end() && SystemClock().Now().boot < large->second)
     return done({"too_large"});
-  const auto take = [this, bucket, name, probe = key_value::ProbeOf(*query),
-                     reply = std::move(done)](const data::v1::Response& response) {
-    const auto judge = [this, bucket, name, response] { return TakePage(bucket, name, response); };
-    AnswerWithTime(bucket, probe, judge, reply);
+  const auto is_covered = std::make_shared<bool>(true);
+  const auto probe = [&path, named = *prefix, parts, is_covered](size_t number,
+                                                                 const auto& probed) {
+    path.Execute(
+        named.Probe(parts[number].first_token),
+        [named, part = parts[number], is_covered, probed](const data::v1::Response& response) {
+          *is_covered &=
+              response.error() == data::v1::ERROR_NONE && !named.HasSplit(part, response.page());
+          probed();
+        });
   };
-  if (large == large_until_.end()) return path.Execute(*std::move(query), take);
-  // The lease of any query covers the whole bucket. A page that is read after the probe is
-  // therefore current for as long as the probe's ticket.
-  path.Execute(
-      key_value::ProbeOf(*query), [&path, whole = *query, take](const data::v1::Response& probe) {
-        probe.error() == data::v1::ERROR_NONE ? path.router().Execute(whole, take) : take(probe);
-      });
+  key_value::ForEachPart(parts.size(), probe, [this, bucket, named = *prefix, is_covered, done] {
+    *is_covered ? ReadEntries(bucket, named, done) : done({"invalidated"});
+  });
 }
 
-BucketReads::Answer BucketReads::TakePage(const key_value::OpenedTable& bucket,
-                                          const std::string& name,
-                                          const data::v1::Response& response) {
-  absl::StatusOr<QueryPage> page = client::QueryPageOf(response);
-  if (!page.ok()) return {"error"};
-  if (large_until_.size() >= kLargePrefixesMax) large_until_.clear();
-  if (!page->last_key.empty()) {
-    large_until_[name] = SystemClock().Now().boot + kLargePrefixPause;
-    return {"too_large"};
-  }
-  if (response.page().ByteSizeLong() > client::kCachedPageBytesMax) {
-    large_until_[name] = Duration(0);
-  } else {
-    large_until_.erase(name);
-  }
-  return AnswerOfPage(bucket, *std::move(page));
+void BucketReads::ReadEntries(const key_value::OpenedTable& bucket,
+                              const key_value::BucketPrefix& prefix, const Done& done) {
+  const auto take = [this, prefix, done, began = bucket.runtime().clock().Now()](
+                        const absl::StatusOr<key_value::PrefixEntries>& entries) {
+    if (!entries.ok() && !absl::IsOutOfRange(entries.status())) return done({"error"});
+    const kv::v1::ListResponse listed =
+        entries.ok() ? ListOf(entries->values) : kv::v1::ListResponse();
+    if (entries.ok() && listed.ByteSizeLong() <= kAgentListBytesMax)
+      return done(AnswerWith(listed, entries->certain_for, began));
+    if (large_until_.size() >= kLargePrefixesMax) large_until_.clear();
+    large_until_[{prefix.bucket, prefix.text}] = SystemClock().Now().boot + kLargePrefixPause;
+    done({"too_large"});
+  };
+  if (auto cached = key_value::EntriesFromCache(bucket, prefix)) return take(*std::move(cached));
+  const auto may_hold = [](uint64_t bytes) {
+    return bytes <= kAgentEntriesBytesMax ? absl::OkStatus() : absl::OutOfRangeError("too large");
+  };
+  key_value::ReadEntries(bucket, prefix, may_hold, take);
 }
 
 }  // namespace ringleader::agent

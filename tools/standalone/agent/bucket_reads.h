@@ -9,10 +9,12 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/connection/connection.h"
 #include "client/key_value/opened_table.h"
+#include "client/key_value/prefixes/bucket_prefix.h"
 #include "standalone/agent/ticketed_path.h"
 
 namespace ringleader::agent {
@@ -34,15 +36,14 @@ class BucketReads {
             const std::string& body, Done done);
 
  private:
-  void ReadPrefix(const key_value::OpenedTable& bucket, TicketedPath& path,
-                  const std::string& prefix, Done done);
+  void ReadPrefix(const key_value::OpenedTable& bucket, TicketedPath& path, const std::string& text,
+                  Done done);
+  void ReadEntries(const key_value::OpenedTable& bucket, const key_value::BucketPrefix& prefix,
+                   const Done& done);
 
-  Answer TakePage(const key_value::OpenedTable& bucket, const std::string& name,
-                  const data::v1::Response& response);
-
-  // By bucket and prefix: those that the cache cannot hold, and until when each counts as larger
-  // than a page. A server must read such a prefix, so a read here would only double the work.
-  std::map<std::string, Duration> large_until_;
+  // By bucket and prefix: until when each counts as too large for an answer. A server must read
+  // such a prefix, so a read here would only double the work.
+  std::map<std::pair<std::string, std::string>, Duration> large_until_;
 };
 
 }  // namespace ringleader::agent

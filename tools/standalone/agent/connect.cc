@@ -59,9 +59,13 @@ absl::StatusOr<std::unique_ptr<client::Connection>> Connect(
   options.credentials = std::move(credentials);
   ASSIGN_OR_RETURN(auto network, client::OpenClientNetwork(options, settings.identity,
                                                            /*owns_process=*/true, kConnectTimeout));
-  network = client::WithReadReports(std::move(network), SystemClock(), [&board] {
+  // No session exists before the first read, which follows the connection.
+  const auto cache = std::make_shared<const client::ItemCache*>();
+  network = client::WithReadReports(std::move(network), SystemClock(), [&board, cache] {
     board::Writer::Hits hits = board.TakeAllHits();
-    return client::ReadCounts{.hits = hits.all, .table_hits = std::move(hits.by_table)};
+    client::ReadCounts counts{.hits = hits.all, .table_hits = std::move(hits.by_table)};
+    board.TakeEntryHits([&](auto& by_hash) { client::TakeKeyHits(**cache, by_hash, counts); });
+    return counts;
   });
   client::RouterOptions router = client::RouterOptionsOf(options);
   router.route = settings.route;
@@ -70,6 +74,7 @@ absl::StatusOr<std::unique_ptr<client::Connection>> Connect(
       router, std::make_unique<MapObservingNetwork>(std::move(network), std::move(on_replaced)),
       SystemThreads(), SystemClock(), Random(SystemEntropy()),
       CacheOptions{.bytes_max = cache_bytes, .name = options.cache.name});
+  *cache = connection->memory();
   // No application's callback runs there, so the threads of the sockets can do its work. That saves
   // a miss two wake-ups.
   SetTurnPolicy(connection->executor(), TurnPolicy::kNeverBlocks);
