@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "tests/model_check/lease_model.h"
+#include "tests/model_check/prefix_model.h"
 #include "tests/model_check/search.h"
 
 namespace ringleader::lease_model {
@@ -398,6 +399,18 @@ class Report {
     for (const Step& step : result.steps) std::printf("    %s\n", step.ToString().c_str());
   }
 
+  void CheckPrefixes() {
+    for (int i = 0; i < static_cast<int>(prefix_model::Mutation::kCount); ++i) {
+      const auto mutation = static_cast<prefix_model::Mutation>(i);
+      const bool correct = mutation == prefix_model::Mutation::kNone;
+      const prefix_model::Result result = prefix_model::Search(mutation);
+      Count(result.reads > 0 && result.is_broken != correct);
+      std::printf("%s%s\n    %llu states: %s\n", correct ? "" : "without: ", NameOf(mutation),
+                  static_cast<unsigned long long>(result.states),
+                  result.is_broken ? "a read returns no state of its call" : "holds");
+    }
+  }
+
   // A search in which something never happens proves nothing about it.
   void CheckEverythingHappened() {
     for (size_t i = 0; i < taken_.size(); ++i) {
@@ -453,6 +466,7 @@ int Main(int argc, char** argv) {
   RunAll(tasks, deep ? kStatesMaxDeep : kStatesMax);
   Report report(traces);
   for (const Task& task : tasks) report.Add(task);
+  report.CheckPrefixes();
   report.CheckEverythingHappened();
   return report.Finish();
 }

@@ -39,6 +39,7 @@
 #include "tests/simulation/cluster/runs/transactions_run.h"
 #include "tests/simulation/gateways/gateway_run.h"
 #include "tests/simulation/key_value/key_value_run.h"
+#include "tests/simulation/key_value/prefix_run.h"
 #include "tests/simulation/raft/raft_run.h"
 #include "tests/simulation/regions/region_run.h"
 #include "tests/simulation/run/seed_workers.h"
@@ -48,9 +49,9 @@ namespace ringleader::simulation {
 namespace {
 
 std::vector<std::string> WorldNames() {
-  return {"cluster", "raft",    "gateways", "large",  "elastic",     "regions",
-          "volume",  "deposed", "damage",   "sick",   "key-value",   "upgrade",
-          "disk",    "growth",  "copies",   "clones", "transactions"};
+  return {"cluster", "raft",    "gateways", "large",  "elastic",      "regions",
+          "volume",  "deposed", "damage",   "sick",   "key-value",    "upgrade",
+          "disk",    "growth",  "copies",   "clones", "transactions", "prefixes"};
 }
 
 struct Words {
@@ -167,6 +168,7 @@ RunResult Run(const Words& words, uint64_t seed) {
                      : words.world == "deposed"      ? RunDeposedLeaders(seed)
                      : words.world == "sick"         ? RunSickMachine(seed, layout)
                      : words.world == "key-value"    ? RunKeyValue(seed)
+                     : words.world == "prefixes"     ? RunPrefixes(seed)
                      : words.world == "large"        ? RunLargeCluster(seed)
                                                      : RunCluster(seed, options);
   for (const auto& [name, times] : rare_branches::Counts()) {

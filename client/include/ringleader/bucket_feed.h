@@ -1,5 +1,5 @@
 // BucketFeed delivers every change of a prefix once, and those of one key in order
-// (docs/changes.md).
+// (docs/key-value.md).
 //
 //   auto feed = catalog.Changes("p/", {.after = saved});
 //   while (true) {

@@ -5,12 +5,11 @@
 #include <cstdlib>
 
 #include "absl/strings/str_cat.h"
-#include "tests/simulation/cluster/cluster_pressure.h"
 #include "tests/simulation/cluster/cluster_world.h"
+#include "tests/simulation/key_value/key_value_faults.h"
 #include "tests/simulation/key_value/key_value_scenes.h"
 #include "tests/simulation/key_value/key_value_worker.h"
 #include "tests/simulation/key_value/service_worker.h"
-#include "tests/simulation/run/run_draws.h"
 
 namespace ringleader::simulation {
 namespace {
@@ -18,26 +17,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr int kKeyValueClients = 3;
 constexpr HostId kServiceWorkerHost = kClientHosts + 50;
-
-ClusterOptions DrawKeyValueCluster(Random& random) {
-  ClusterOptions cluster;
-  cluster.nodes = cluster.nodes_max = 3;
-  cluster.clients = kKeyValueClients;
-  cluster.partitions = 1U << random.Below(2);
-  cluster.task_time_max = std::chrono::microseconds(random.Between(1, 300));
-  cluster.clock_rate_spread = 0.002;
-  cluster.clock_step_max = milliseconds(2);
-  cluster.routes = {RoutePolicy::kAuto, RoutePolicy::kDirect, RoutePolicy::kCoordinators};
-  cluster.cache_bytes = {0, 1 << 20};
-  cluster.door_cache_bytes = random.Chance(0.5) ? 0 : 1 << 20;
-  cluster.node.partition.grants = random.Chance(0.85);
-  cluster.node.block_cache_bytes = cluster.node.memtable_bytes = 1 << 20;
-  cluster.node.free_bytes_min = 64 << 10;
-  Pressure::DrawMisses(random, cluster);
-  return cluster;
-}
 
 class KeyValueRun {
  public:
@@ -54,7 +34,7 @@ class KeyValueRun {
     result.violation = world_.violation();
     result.elections = world_.elections();
     result.operations = Count(KeyValueEvent::Kind::kAdded);
-    result.counts.merge(counts_);
+    result.counts.merge(faults_.counts());
     result.counts["lock acquired"] = Count(KeyValueEvent::Kind::kAcquired);
     result.counts["lock lost"] = Count(KeyValueEvent::Kind::kLost);
     result.counts["lock waited for"] = Count(KeyValueEvent::Kind::kWaited);
@@ -67,11 +47,6 @@ class KeyValueRun {
   static HostId ClientHost(int client) { return kClientHosts + 1 + client; }
   uint64_t Count(KeyValueEvent::Kind kind) const {
     return std::ranges::count(events_, kind, &KeyValueEvent::kind);
-  }
-  std::vector<HostId> Servers() const {
-    std::vector<HostId> servers = world_.Hosts(MachineKind::kNode);
-    for (const HostId host : world_.Hosts(MachineKind::kCoordinator)) servers.push_back(host);
-    return servers;
   }
   bool Expect(bool holds, const std::string& violation) {
     if (!holds) world_.Violation(violation);
@@ -104,12 +79,10 @@ class KeyValueRun {
 
   void Form() {
     world_.Create();
-    for (int client = 0; client < kKeyValueClients; ++client) StartWorker(client);
-    // A large prefix is watched by its changes.
-    Await("the prefix cannot be padded", [&, is_large = random_.Chance(0.5)] {
-      const auto bucket = world_.administration().OpenBucket(KeyValueWorker::kOrderedBucket);
-      return bucket.ok() && bucket->Put("pair/m", std::string(is_large ? 10'000 : 1, 'v')).ok();
+    Await("a bucket cannot be created", [&, is_ordered = random_.Chance(0.5)] {
+      return world_.administration().OpenBucket(KeyValueWorker::kPairs, {is_ordered}).ok();
     });
+    for (int client = 0; client < kKeyValueClients; ++client) StartWorker(client);
     // A release passes the lock only to another client of the service.
     for (const HostId host : {kServiceWorkerHost, kServiceWorkerHost + 1}) {
       services_.push_back(
@@ -120,86 +93,9 @@ class KeyValueRun {
     }
   }
 
-  void UndoLater(const char* what, Task undo) {
-    ++counts_[absl::StrCat("fault: ", what)];
-    ++pending_;
-    simulation_.At(milliseconds(random_.Between(200, 7000)),
-                   [this, task = std::move(undo)]() mutable {
-                     task();
-                     --pending_;
-                   });
-  }
-
-  void HarmClient() {
-    const int client =
-        random_.Chance(0.6) ? holder_ : static_cast<int>(random_.Below(kKeyValueClients));
-    const HostId host = ClientHost(client);
-    if (const uint64_t kind = random_.Below(5); kind < 2) {
-      world_.Pause(host);
-      UndoLater("client paused", [this, host] { world_.Resume(host); });
-    } else if (kind < 4) {
-      // Either its requests or their responses are lost.
-      for (const HostId server : Servers())
-        kind == 2 ? world_.network().Block(host, server) : world_.network().Block(server, host);
-      UndoLater("client cut off", [this] { world_.network().UnblockAll(); });
-    } else {
-      ++counts_["fault: client killed"];
-      world_.Kill(host);
-      world_.Start(host);
-      StartWorker(client);
-    }
-  }
-
-  void HarmServer() {
-    const HostId host = Servers()[random_.Below(Servers().size())];
-    if (!world_.machine(host).up()) return;
-    if (random_.Chance(0.5)) {
-      world_.Pause(host);
-      return UndoLater("server paused", [this, host] { world_.Resume(host); });
-    }
-    world_.Kill(host);
-    UndoLater("server killed", [this, host] { world_.Start(host); });
-  }
-
-  void Split() {
-    const auto partitions = world_.Partitions();
-    if (partitions.empty() || partitions.size() >= 5) return;
-    coordinator::v1::SplitPartitionRequest request;
-    request.set_partition(
-        std::next(partitions.begin(), random_.Between(0, std::ssize(partitions) - 1))->first);
-    counts_["fault: split"] +=
-        world_.administration()
-                .Administer<coordinator::v1::AdminResponse>("SplitPartition", request)
-                .ok()
-            ? 1
-            : 0;
-  }
-
-  void StepClocks() {
-    const HostId first = random_.Chance(0.7) ? kClientHosts : kNodeHosts;
-    const HostId host = first + random_.Between(1, 3);
-    const Duration step = std::chrono::minutes(random_.Between(-60, 60));
-    world_.StepClock(host);
-    world_.machine(host).clock->JumpWall(step);
-    if (first == kClientHosts && random_.Chance(0.3))
-      world_.machine(host).clock->JumpBoot(seconds(random_.Between(1, 5)));
-    UndoLater("clock jump", [this, host, step] { world_.machine(host).clock->JumpWall(-step); });
-  }
-
-  void ChangeWeather() {
-    world_.network().SetFaults(DrawWeather(random_));
-    UndoLater("bad network", [this] { world_.network().SetFaults({}); });
-  }
-
   void InjectFaults() {
-    constexpr std::array kFaults = {&KeyValueRun::HarmClient, &KeyValueRun::HarmClient,
-                                    &KeyValueRun::HarmServer, &KeyValueRun::Split,
-                                    &KeyValueRun::StepClocks, &KeyValueRun::ChangeWeather};
-    for (int fault = 0; fault < 15 && world_.violation().empty(); ++fault) {
-      simulation_.RunFor(DrawDuration(random_, milliseconds(300), seconds(5)));
-      (this->*kFaults[random_.Below(kFaults.size())])();
-    }
-    while (pending_ > 0) simulation_.RunFor(milliseconds(100));
+    faults_.Inject(
+        15, [this] { return holder_; }, std::bind_front(&KeyValueRun::StartWorker, this));
   }
 
   void CheckHistory() {
@@ -233,12 +129,11 @@ class KeyValueRun {
     });
     simulation_.RunFor(seconds(15));
     bucket_ = world_.administration().OpenBucket(KeyValueWorker::kBucket).value();
-    const BucketHandle ordered =
-        world_.administration().OpenBucket(KeyValueWorker::kOrderedBucket).value();
+    const BucketHandle pairs = world_.administration().OpenBucket(KeyValueWorker::kPairs).value();
     for (const auto& [kind, key] :
          {std::pair(KeyValueEvent::Kind::kSum, KeyValueWorker::kSum),
           {KeyValueEvent::Kind::kLastPair, KeyValueWorker::kLastOfPair}}) {
-      const BucketEntry last = ordered.Get(key).value().value_or(BucketEntry{"0", {}});
+      const BucketEntry last = pairs.Get(key).value().value_or(BucketEntry{"0", {}});
       events_.push_back({.kind = kind, .number = std::stoull(last.value)});
     }
     CheckHistory();
@@ -306,7 +201,7 @@ class KeyValueRun {
 
   void RestartAndStop() {
     std::optional<LockHandle> lock = world_.connection(0).Lock("lasting").value();
-    for (const HostId host : Servers()) {
+    for (const HostId host : faults_.Servers()) {
       world_.Kill(host);
       simulation_.RunFor(seconds(2));
       world_.Start(host);
@@ -321,7 +216,7 @@ class KeyValueRun {
     WatchHandle watch =
         bucket_->Watch("brief", [&](const auto& found) { has_error = !found.ok(); });
     simulation_.RunFor(seconds(1));
-    for (const HostId host : Servers()) world_.Kill(host);
+    for (const HostId host : faults_.Servers()) world_.Kill(host);
     const Duration stopped = simulation_.now();
     lock.reset();
     world_.Kill(ClientHost(0));
@@ -334,13 +229,12 @@ class KeyValueRun {
   Simulation simulation_;
   Random random_ = simulation_.random().Fork();
   std::vector<KeyValueEvent> events_;
-  std::map<std::string, uint64_t> counts_;
   std::array<uint64_t, kKeyValueClients> ids_{};
   std::array<std::unique_ptr<KeyValueWorker>, kKeyValueClients> workers_;
   int holder_ = 0;
-  int pending_ = 0;  // faults that are not undone yet
   uint64_t counter_ = 0;
   ClusterWorld world_{simulation_, DrawKeyValueCluster(random_)};
+  KeyValueFaults faults_{world_, random_};
   std::vector<std::unique_ptr<ServiceWorker>> services_;
   std::optional<BucketHandle> bucket_;
 };

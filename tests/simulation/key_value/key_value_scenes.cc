@@ -27,9 +27,10 @@ class KeyValueScenes {
  public:
   KeyValueScenes(Simulation& simulation, ClusterWorld& world, Random random, Duration notice_max)
       : simulation_(simulation), world_(world), random_(random), notice_max_(notice_max) {
+    const bool is_ordered = random_.Chance(0.5);
     for (int client = 0; client < kSceneClients; ++client) {
       locks_.push_back(world.connection(client).OpenLocks().value());
-      buckets_.push_back(world.connection(client).OpenBucket("scenes", {.ordered = true}).value());
+      buckets_.push_back(world.connection(client).OpenBucket("scenes", {is_ordered}).value());
     }
   }
 
@@ -192,7 +193,7 @@ class KeyValueScenes {
     Expect(Eventually(seconds(10), [&] { return keys == 0; }), "last value: a deleted key stays");
   }
 
-  // In some runs, the bucket's first page ends inside the outer prefixes and before the last one.
+  // In some runs, the outer prefixes have several pages.
   void NestedPrefixes() {
     BucketHandle::Pairs keys = {{"n/ab", "0"}, {"o/", "0"}};
     for (int i = random_.Chance(0.3) ? 3 : 0; i > 0; --i)
@@ -235,7 +236,7 @@ class KeyValueScenes {
     }
   }
 
-  // A transaction moves a key while the partitions are scanned.
+  // A transaction moves a key while the partitions are read.
   void HashedEntries() {
     const BucketHandle writer = world_.connection(0).OpenBucket("hashed").value();
     const BucketHandle reader = world_.connection(1).OpenBucket("hashed").value();

@@ -6,7 +6,7 @@ namespace ringleader::simulation {
 
 absl::Status KeyValueWorker::Start() {
   ASSIGN_OR_RETURN(bucket_, connection_.OpenBucket(kBucket));
-  ASSIGN_OR_RETURN(ordered_, connection_.OpenBucket(kOrderedBucket, {.ordered = true}));
+  ASSIGN_OR_RETURN(pairs_, connection_.OpenBucket(kPairs));
   ASSIGN_OR_RETURN(locks_, connection_.OpenLocks());
   key_watch_ = bucket_->Watch(kCounter, [this](const BucketHandle::Found& found) {
     if (found.ok()) Record(Kind::kSawKey, *found ? std::stoull((*found)->value) : 0);
@@ -19,7 +19,7 @@ absl::Status KeyValueWorker::Start() {
                  items->empty() ? 0 : std::stoull(items->front().Find("value")->bytes()));
       },
       {.names = {{"#k", "key"}}});
-  prefix_watch_ = ordered_->WatchPrefix("pair/", [this](const auto& entries) {
+  prefix_watch_ = pairs_->WatchPrefix("pair/", [this](const auto& entries) {
     if (entries.ok()) RecordPair(Kind::kSawPair, *entries, recorder_.now_ns());
   });
   connection_.executor().Post([this] {
@@ -68,7 +68,7 @@ void KeyValueWorker::CompareAndSet() {
 void KeyValueWorker::Increment() {
   if (EndsLoop()) return;
   Record(Kind::kIncrementing, 0);
-  ordered_->IncrementAsync(kSum).OnReady([this](const absl::StatusOr<int64_t>& sum) {
+  pairs_->IncrementAsync(kSum).OnReady([this](const absl::StatusOr<int64_t>& sum) {
     if (KindOf(sum.status()) != ErrorKind::kUnknownOutcome)
       Record(sum.ok() ? Kind::kIncremented : Kind::kNotIncremented, sum.value_or(0));
     const auto next =
@@ -79,9 +79,9 @@ void KeyValueWorker::Increment() {
 
 // This keeps the value, and makes the next increment convert it.
 void KeyValueWorker::StoreSumAsBytes() {
-  ordered_->GetAsync(kSum).OnReady([this](const BucketHandle::Found& found) {
+  pairs_->GetAsync(kSum).OnReady([this](const BucketHandle::Found& found) {
     if (!found.ok() || !found->has_value()) return Later(500, &KeyValueWorker::Increment);
-    ordered_->PutAsync(kSum, (*found)->value, {.if_version = (*found)->version})
+    pairs_->PutAsync(kSum, (*found)->value, {.if_version = (*found)->version})
         .OnReady([this](const absl::Status&) { Later(2, &KeyValueWorker::Increment); });
   });
 }
@@ -97,11 +97,11 @@ void KeyValueWorker::RecordPair(KeyValueEvent::Kind kind, const BucketEntries& e
 
 void KeyValueWorker::WritePair() {
   if (EndsLoop()) return;
-  ordered_->GetAsync(kFirstOfPair).OnReady([this](const BucketHandle::Found& found) {
+  pairs_->GetAsync(kFirstOfPair).OnReady([this](const BucketHandle::Found& found) {
     if (!found.ok()) return Later(500, &KeyValueWorker::WritePair);
     const BucketEntry entry = found->value_or(BucketEntry{"0", {}});
     const uint64_t next = std::stoull(entry.value) + 1;
-    ordered_->NewTransaction()
+    pairs_->NewTransaction()
         .IfVersion(kFirstOfPair, entry.version)
         .Put(kFirstOfPair, std::to_string(next))
         .Put(kLastOfPair, std::to_string(next))
@@ -116,7 +116,7 @@ void KeyValueWorker::WritePair() {
 void KeyValueWorker::ReadPair() {
   if (EndsLoop()) return;
   const int64_t began_ns = recorder_.now_ns();
-  ordered_->EntriesAsync("pair/").OnReady([this, began_ns](const auto& entries) {
+  pairs_->EntriesAsync("pair/").OnReady([this, began_ns](const auto& entries) {
     if (entries.ok()) RecordPair(Kind::kReadPair, *entries, began_ns);
     Later(400, &KeyValueWorker::ReadPair);
   });

@@ -23,7 +23,7 @@ class KeyValueWorker {
  public:
   static constexpr const char* kBucket = "checked";
   static constexpr const char* kCounter = "counter";
-  static constexpr const char* kOrderedBucket = "ordered";
+  static constexpr const char* kPairs = "pairs";
   static constexpr const char* kSum = "sum";
   static constexpr const char* kFirstOfPair = "pair/a";
   static constexpr const char* kLastOfPair = "pair/z";
@@ -67,7 +67,7 @@ class KeyValueWorker {
   std::stop_source stop_;
   std::atomic<int> loops_ = 6;
   std::optional<BucketHandle> bucket_;
-  std::optional<BucketHandle> ordered_;
+  std::optional<BucketHandle> pairs_;
   std::optional<LockTable> locks_;
   std::optional<LockHandle> lock_;
   int64_t release_at_ns_ = 0;

@@ -127,7 +127,7 @@ bool ServiceWorker::EndsLoop() {
 void ServiceWorker::Increment() {
   if (EndsLoop()) return;
   kv::v1::IncrementRequest request;
-  request.set_bucket(KeyValueWorker::kOrderedBucket);
+  request.set_bucket(KeyValueWorker::kPairs);
   request.set_key(KeyValueWorker::kSum);
   Record(Kind::kIncrementing, 0);
   Ask<kv::v1::IncrementResponse>("Increment", request, [this](const auto& sum) {
@@ -144,6 +144,7 @@ void ServiceWorker::CompareAndSet() {
   get.set_key(KeyValueWorker::kCounter);
   Ask<kv::v1::Value>("Get", get, [this, get](const absl::StatusOr<kv::v1::Value>& old) {
     if (!old.ok()) return Later(500, &ServiceWorker::CompareAndSet);
+    if (random_.Chance(0.4)) return Update(*old, "");
     const uint64_t next = NumberIn(old->value()) + 1;
     kv::v1::PutRequest put;
     put.set_bucket(get.bucket());
@@ -166,6 +167,26 @@ void ServiceWorker::CompareAndSet() {
   });
 }
 
+// The function takes a while, and sometimes outlasts its turn.
+void ServiceWorker::Update(const kv::v1::Value& old, const std::string& ticket) {
+  const uint64_t next = NumberIn(old.value()) + 1;
+  kv::v1::UpdateRequest request;
+  request.set_bucket(KeyValueWorker::kBucket);
+  request.set_key(KeyValueWorker::kCounter);
+  request.set_if_version(old.version());
+  request.set_value(absl::StrCat(next));
+  request.set_ticket(ticket);
+  const auto take = [this, next](const absl::StatusOr<kv::v1::UpdateResponse>& step) {
+    Record(step.ok() && step->applied() ? Kind::kAdded : Kind::kRefused, next);
+    if (!step.ok() || step->applied()) return Later(2000, &ServiceWorker::CompareAndSet);
+    Update(step->current(), step->ticket());
+  };
+  Record(Kind::kTried, next);
+  executor_->PostAfter(
+      milliseconds(random_.Below(random_.Chance(0.2) ? 1500 : 20)),
+      [this, request, take] { Ask<kv::v1::UpdateResponse>("Update", request, take); });
+}
+
 void ServiceWorker::WatchCounter() {
   kv::v1::WatchRequest request;
   request.set_bucket(KeyValueWorker::kBucket);
@@ -182,7 +203,7 @@ void ServiceWorker::WatchCounter() {
 
 void ServiceWorker::WatchPair() {
   kv::v1::WatchPrefixRequest request;
-  request.set_bucket(KeyValueWorker::kOrderedBucket);
+  request.set_bucket(KeyValueWorker::kPairs);
   request.set_prefix("pair/");
   request.set_heartbeats(true);
   Listen(

@@ -45,6 +45,7 @@ class ServiceWorker {
 
   void Increment();
   void CompareAndSet();
+  void Update(const kv::v1::Value& old, const std::string& ticket);
   void WatchCounter();
   void WatchPair();
   void AwaitOffer();

@@ -84,6 +84,8 @@ def main():
     suite.run_twice("deposed", first)
     suite.run("key-value", first, first + (last - first) // 6)
     suite.run_twice("key-value", first)
+    suite.run("prefixes", first, first + (last - first) // 6)
+    suite.run_twice("prefixes", first)
     suite.run("disk", first, first + (last - first) // 6)
     suite.run_twice("disk", first)
     suite.run("damage", first, first + (last - first) // 6)
