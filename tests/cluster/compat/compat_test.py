@@ -18,13 +18,14 @@ twice before keys were deleted and overwritten. It was killed during transfers, 
 """
 
 import base64
+import itertools
 import json
 import subprocess
 import unittest
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster, await_true
+from cluster import BIN, Cluster, await_true
 
 ARCHIVE = Path(__file__).parent / "cluster-0fd7fb2.tar.xz"
 TABLES = ["blobs", "empty", "orders"]
@@ -97,6 +98,29 @@ class CompatTest(unittest.TestCase):
 
     def test_the_last_release_opens_whole(self) -> None:
         self.expect_buckets_and_accounts(unpacked("cluster-95b7529.tar.xz"), "config", "catalog")
+
+    def test_a_hashed_bucket_of_the_last_release_gains_pages_watches_and_a_feed(self) -> None:
+        with unpacked("cluster-95b7529.tar.xz") as cluster:
+            expected = json.loads(Path(cluster.directory, "expected.json").read_text())["catalog"]
+            keys = sorted(expected)
+            self.assertIn("--raise", cluster.ringctl("kv", "page", "catalog", check=False).stderr)
+            self.assertEqual(sorted(cluster.ringctl("kv", "list", "catalog").stdout.split()), keys)
+            cluster.ringctl("cluster", "version", "--raise")
+            page = json.loads(cluster.ringctl("--output", "json", "kv", "page", "catalog", "--after", keys[99]).stdout)
+            self.assertEqual([each["key"] for each in page["entries"]], keys[100:150])
+            await_true(120, lambda: cluster.ringctl("kv", "list", "catalog").stdout.split() == keys,
+                       lambda: "the keys are not sorted")
+            for value, words in enumerate((("changes", "catalog"), ("watch", "catalog", "", "--prefix"))):
+                with subprocess.Popen([f"{BIN}/ringctl", "--coordinators", cluster.coordinators, "kv", *words],
+                                      stdout=subprocess.PIPE, text=True) as follower:
+                    try:
+                        assert follower.stdout is not None
+                        puts = (line.split("\t")[1] for line in follower.stdout if line.startswith("put"))
+                        self.assertEqual(sorted(itertools.islice(puts, len(keys))), keys)
+                        cluster.ringctl("kv", "put", "catalog", keys[7], f"changed {value}")
+                        self.assertEqual(next(puts), keys[7])
+                    finally:
+                        follower.kill()
 
     def expect_buckets_and_accounts(self, cluster: Cluster, *buckets: str) -> None:
         expected = json.loads(Path(cluster.directory, "expected.json").read_text())

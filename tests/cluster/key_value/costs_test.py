@@ -64,33 +64,22 @@ class CostsTest(unittest.IsolatedAsyncioTestCase):
         for watch in watches:
             await await_state(watch, lambda state: state.value == b"small")
 
-    async def test_a_put_costs_one_request_for_a_thousand_prefixes(self):
-        bucket = await self.kv.bucket("prefixes", ordered=True)
+    async def test_a_put_wakes_only_its_own_of_a_thousand_prefixes(self):
+        bucket = await self.kv.bucket("prefixes")
         watches = [bucket.watch_prefix(f"{number}/") for number in range(1000)]
         for watch in watches:
             await watch.next(WAIT_S)
-        reads, leases = [], []
-        for number in range(21):
-            before = self.count('requests_total{operation="query"'), self.count("cache_fills_total")
-            await bucket.put("unwatched", str(number))
-            until(lambda: self.count("cache_fills_total") > before[1])
-            reads.append(self.count('requests_total{operation="query"') - before[0])
-            leases.append(self.count("cache_fills_total") - before[1])
-        self.assertEqual(statistics.median(reads), 0, reads)
-        self.assertEqual(statistics.median(leases), 1, leases)
-        await bucket.put("7/key", "v")
-        self.assertEqual(await watches[7].next(WAIT_S), ({"7/key": b"v"}, {"7/key"}))
-
-    async def test_the_writes_of_a_busy_prefix_revoke_no_lease(self):
-        bucket, revoked = await self.kv.bucket("busy", ordered=True), []
-        watch, other = bucket.watch_prefix("busy/"), bucket.watch_prefix("other/")
-        await asyncio.gather(watch.next(WAIT_S), other.next(WAIT_S))
-        for number in range(21):
-            before = self.count("cache_invalidations_total")
-            await bucket.put("busy/key", str(number))
-            self.assertEqual(await watch.next(WAIT_S), ({"busy/key": b"%d" % number}, {"busy/key"}))
-            revoked.append(self.count("cache_invalidations_total") - before)
-        self.assertEqual(statistics.median(revoked), 0, revoked)
+        costs = {"unwatched": [], "7/key": []}
+        metrics = 'requests_total{operation="query"', "cache_fills_total", "cache_invalidations_total"
+        for number, key in itertools.product(range(21), costs):
+            before = self.count(*metrics)
+            await bucket.put(key, str(number))
+            if key != "unwatched":
+                self.assertEqual(await watches[7].next(WAIT_S), ({key: b"%d" % number}, {key}))
+            await asyncio.sleep(0.02)
+            costs[key].append(self.count(*metrics) - before)
+        self.assertEqual(statistics.median(costs["unwatched"]), 0, costs)
+        self.assertLessEqual(statistics.median(costs["7/key"]), 4, costs)
 
     async def test_growing_prefixes_stay_within_the_memory_and_fail_alone(self):
         small = Gateway(self.cluster, "small", "--memory", "256MiB").start()

@@ -86,6 +86,26 @@ class CommandsTest(unittest.TestCase):
     def json(self, *words: str) -> Any:
         return json.loads(self.ringctl("--output", "json", *words))
 
+    def test_pages_and_changes(self) -> None:
+        self.ringctl("kv", "put", "shop", "p/1", "a", "--history")
+        feed = self.start("--output", "json", "kv", "changes", "shop", "p/")
+        first = json.loads(feed.stdout.readline())
+        self.assertEqual(first["changes"], [{"kind": "put", "key": "p/1", "value": "a"}])
+        self.ringctl("kv", "put", "shop", "p/1", stdin=b"\xff")
+        self.assertEqual(json.loads(feed.stdout.readline())["changes"],
+                         [{"kind": "put", "key": "p/1", "value_base64": "/w==", "old_value": "a"}])
+        self.assertEqual(self.start("kv", "changes", "shop", "p/", "--after", first["position"]).stdout.readline(),
+                         b"put\tp/1\t\\xff\n")
+        self.ringctl("kv", "commit", "shop", "--put", "p/2", "b", "--increment", "p/3", "7", "--ttl-s", "3600")
+        page = self.json("kv", "page", "shop", "p/", "--limit", "2", "--reverse")
+        self.assertEqual([(each["value"], "expires_at_ms" in each) for each in page["entries"]],
+                         [("7", True), ("b", True)])
+        self.assertEqual(self.ringctl("kv", "page", "shop", "--after", page["next"]), b"p/3\t7\n")
+        self.ringctl("table", "update", "shop", "--no-stream")
+        self.ringctl("kv", "put", "shop", "p/4", "unrecorded")
+        self.assertEqual(feed.wait(WAIT_S), 1)
+        self.assertIn(b"history was turned off", feed.stderr.read())
+
     def test_prefixes_counters_and_transactions(self) -> None:
         self.assertEqual(self.json("kv", "create", "tree", "--ordered"), {"bucket": "tree", "ordered": True})
         watch = self.start("kv", "watch", "tree", "a/", "--prefix")

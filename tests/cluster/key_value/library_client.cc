@@ -4,6 +4,7 @@
 #include <ringleader/bucket.h>
 #include <ringleader/gtest.h>
 #include <ringleader/lock.h>
+#include <ringleader/typed_bucket.h>
 
 #include <atomic>
 #include <cmath>
@@ -188,18 +189,161 @@ TEST_F(KeyValueTest, BothKindsReadAndDeleteAPrefix) {
     ExpectError(bucket.Entries("\xff").status(), ErrorKind::kValidation, "prefix is not valid");
   }
   const BucketHandle reopened = client_->OpenBucket(Ordered().name()).value();
-  const uint64_t hits = client_->cache_statistics().hits;
-  while (client_->cache_statistics().hits == hits)
-    ASSERT_EQ(Listing(reopened.Entries("a/")), "[a/1=x a/2=y]");
   EXPECT_SUCCESS(
       reopened.Put(std::string(1024, 'k'), std::string(BucketHandle::kValueBytesMax, 'v')));
   ExpectError(reopened.Put(std::string(1025, 'k'), ""), ErrorKind::kValidation, "limit is 1024");
-  ExpectError(client_->OpenBucket(name_, {.ordered = true}).status(), ErrorKind::kValidation,
-              "as an ordered bucket");
+  EXPECT_FALSE(client_->OpenBucket(name_, {.ordered = true}).value().is_ordered());
+}
+
+TEST_F(KeyValueTest, OnlyAWriteOfItsOwnEndsACachedPrefix) {
+  for (const BucketHandle& bucket : {bucket_, Ordered()}) {
+    EXPECT_SUCCESS(bucket.NewTransaction().Put("a/1", "x").Put("a/2", "y").Commit());
+    while (!bucket.EntriesAsync("a/").is_ready()) ASSERT_TRUE(bucket.Entries("a/").ok());
+    const uint64_t invalidated = client_->cache_statistics().invalidated;
+    for (const char* key : {"a", "a0", "b/1"}) EXPECT_SUCCESS(bucket.Put(key, ""));
+    EXPECT_EQ(client_->cache_statistics().invalidated, invalidated);
+    EXPECT_SUCCESS(Connect()->OpenBucket(bucket.name())->Put("a/3", "z"));
+    EXPECT_EQ(Listing(bucket.Entries("a/")), "[a/1=x a/2=y a/3=z]");
+  }
+  EXPECT_THAT(PrometheusText(client_->metrics()), HasSubstr("table=\"" + name_ + "\"}"));
+}
+
+TEST_F(KeyValueTest, PagesGoThroughAPrefixInBothDirections) {
+  for (const BucketHandle& bucket : {bucket_, Ordered()}) {
+    BucketHandle::Pairs pairs = {{"o", ""}, {"p0", ""}};
+    std::vector<std::string> keys;
+    for (int i = 100; i < 160; ++i)
+      pairs.emplace_back(keys.emplace_back("p/" + std::to_string(i)), "v");
+    for (const auto& each : bucket.BatchWrite(pairs)) EXPECT_SUCCESS(each);
+    for (const bool reverse : {false, true}) {
+      std::vector<std::string> read;
+      BucketPage page{.entries = {}, .next = reverse ? "z" : "a"};
+      for (int pages = 0; pages < 3; ++pages) {
+        page = bucket.Page("p/", {page.next, 20, reverse}).value();
+        for (const auto& [key, entry] : page.entries) read.push_back(key);
+      }
+      if (reverse) std::ranges::reverse(read);
+      EXPECT_EQ(read, keys);
+      EXPECT_EQ(page.next, "");
+      EXPECT_TRUE(bucket.Page("p/", {reverse ? "a" : "z", 20, reverse}).value().entries.empty());
+    }
+    EXPECT_SUCCESS(bucket.Touch("p/100", 1h));
+    const BucketEntry first = bucket.Page("p/").value().entries.front().second;
+    EXPECT_TRUE(first.expires_at.has_value() &&
+                first.expires_at == bucket.Get("p/100").value()->expires_at);
+    EXPECT_SUCCESS(bucket.Delete("p/100", first.version));
+    for (const char* key : {"l/1", "l/2", "l/3", "l/4"})
+      EXPECT_SUCCESS(bucket.Put(key, std::string(390'000, 'v')));
+    EXPECT_EQ(bucket.Page("l/").value().next, "l/3");
+    ExpectError(bucket.Page("", {.limit = 0}).status(), ErrorKind::kValidation, "from 1 to 10,000");
+  }
+}
+
+TEST_F(KeyValueTest, AFeedBeginsWithTheEntriesAndContinuesFromAPosition) {
+  ExpectError(bucket_.Changes().status(), ErrorKind::kValidation, "option `history`");
+  EXPECT_SUCCESS(bucket_.NewTransaction().Put("p/a", "1").Put("q", "1").Commit());
+  EXPECT_SUCCESS(client_->OpenBucket(name_, {.history = true}).status());
+  std::string position;
+  const auto follow = [&](size_t count) {
+    BucketFeed feed = bucket_.Changes("p/", {.after = position}).value();
+    std::vector<std::string> changes;
+    while (changes.size() < count) {
+      const ChangeBatch batch = feed.Next(1s).value();
+      for (const BucketChange& each : batch.changes) {
+        changes.push_back(each.key + " " + each.old_value.value_or("-") + " " +
+                          each.value.value_or(each.expired ? "expired" : "-"));
+      }
+      position = batch.position;
+    }
+    return changes;
+  };
+  EXPECT_THAT(follow(1), ElementsAre("p/a - 1"));
+  EXPECT_SUCCESS(bucket_.Delete("p/a"));
+  EXPECT_SUCCESS(bucket_.Put("q", "2"));
+  EXPECT_SUCCESS(bucket_.Put("p/a", "2", {.ttl = 1ms}));
+  EXPECT_THAT(follow(3), ElementsAre("p/a 1 -", "p/a - 2", "p/a 2 expired"));
+  ExpectError(bucket_.Changes("q", {position}).status(), ErrorKind::kValidation,
+              "another bucket or prefix");
+  ExpectError(bucket_.Changes("p/", {position + "A"}).status(), ErrorKind::kValidation, "damaged");
+  EXPECT_SUCCESS(client_->DeleteTable(name_));
+  ExpectError(client_->OpenBucket(name_, {.history = true})->Changes("p/", {position}).status(),
+              ErrorKind::kTrimmed, "earlier bucket");
+}
+
+TEST_F(KeyValueTest, ContendedUpdatesAllApplyAndKeepTheLifetime) {
+  EXPECT_SUCCESS(bucket_.Put("a", "", {.ttl = 1h}));
+  const auto expires_at = bucket_.Get("a").value()->expires_at;
+  const auto append = [](const std::optional<std::string>& old) {
+    return old.value_or("new") + "x";
+  };
+  {
+    std::vector<std::jthread> threads(16);
+    for (std::jthread& thread : threads) {
+      thread = std::jthread([&] {
+        for (int i = 0; i < 10; ++i) EXPECT_SUCCESS(bucket_.Update("a", append, 1s).status());
+      });
+    }
+  }
+  EXPECT_EQ(Text(bucket_.Get("a")), std::string(160, 'x'));
+  EXPECT_EQ(bucket_.Get("a").value()->expires_at, expires_at);
+  EXPECT_EQ(bucket_.Update("a", [](const auto&) { return absl::AbortedError("no"); }).status(),
+            absl::AbortedError("no"));
+  EXPECT_FALSE(
+      bucket_.Update("a", [](const auto&) { return std::optional<std::string>(); }).value());
+  EXPECT_EQ(bucket_.Update("a", append).value(), "newx");
+}
+
+TEST_F(KeyValueTest, ATransactionSpansBucketsIncrementsAndNamesItsFailure) {
+  const BucketHandle stats = Ordered();
+  EXPECT_SUCCESS(stats.Put("sold", "10"));
+  const auto sell = [&](const char* order) {
+    return bucket_.NewTransaction()
+        .IfAbsent(order)
+        .Put(order, "")
+        .In(stats)
+        .IfPresent("sold")
+        .Increment("sold")
+        .Increment("sold", 2, 1h);
+  };
+  EXPECT_SUCCESS(sell("o/1").Commit());
+  EXPECT_SUCCESS(sell("o/2").Commit());
+  const TransactionFailure repeated = FailureOf(sell("o/1").Commit()).value();
+  EXPECT_EQ(repeated.table + " " + repeated.key, name_ + " o/1");
+  const BucketCounter sold = stats.IncrementCounter("sold", 0).value();
+  EXPECT_TRUE(sold.value == 16 && sold.expires_at.has_value());
+  LockHandle lock = client_->Lock(name_).value();
+  const TransactionAction fence = lock.Check();
+  EXPECT_SUCCESS(lock.Release());
+  const TransactionFailure deposed = FailureOf(sell("o/1").Add(fence).Commit()).value();
+  EXPECT_TRUE(deposed.is_lock_lost && deposed.key == name_);
+  EXPECT_SUCCESS(stats.Delete("sold"));
+  EXPECT_EQ(FailureOf(sell("o/3").Commit()).value().key, "sold");
+  ExpectError(stats.NewTransaction().Put("n", "1").Increment("n").Commit(), ErrorKind::kValidation,
+              "put the sum");
+}
+
+struct Product {
+  std::string name;
+  int stock = 0;
+};
+RINGLEADER_ITEM(Product, name, stock);
+
+TEST_F(KeyValueTest, ATypedBucketStoresJson) {
+  const TypedBucket<Product> products(bucket_);
+  EXPECT_SUCCESS(products.Put("p/1", {"lamp", 3}));
+  const auto sell = [](std::optional<Product> product) {
+    --product->stock;
+    return product;
+  };
+  EXPECT_EQ(products.Update("p/1", sell).value()->stock, 2);
+  EXPECT_EQ(Text(bucket_.Get("p/1")), R"({"name":"lamp","stock":2})");
+  EXPECT_EQ(products.Entries("p/").value().at("p/1").name, products.Get("p/1").value()->value.name);
+  EXPECT_SUCCESS(bucket_.Put("p/2", "no JSON"));
+  ExpectError(products.Entries("p/").status(), ErrorKind::kValidation, "the key p/2");
 }
 
 TEST_F(KeyValueTest, AWatchOfAPrefixReportsChangedValuesAndNoRenewals) {
-  const BucketHandle bucket = Ordered();
+  const BucketHandle& bucket = bucket_;
   std::atomic<int> deliveries = 0;
   const WatchHandle watch = bucket.WatchPrefix("s/", [&](const auto& entries) {
     ++deliveries;
@@ -215,9 +359,6 @@ TEST_F(KeyValueTest, AWatchOfAPrefixReportsChangedValuesAndNoRenewals) {
   EXPECT_SUCCESS(bucket.Touch("s/a", 100ms));
   latest_.Await("[s/b=2]s/a");
   EXPECT_EQ(deliveries, 3);
-  const WatchHandle refused =
-      bucket_.WatchPrefix("s/", [&](const auto& entries) { latest_.Set(Listing(entries)); });
-  latest_.Await("only an ordered bucket");
 }
 
 TEST_F(KeyValueTest, APrefixOfSeveralPagesIsReadAndWatched) {
