@@ -13,6 +13,7 @@
 #include "dynamodb/json_writer.h"
 #include "gateway/console/activity_calls.h"
 #include "gateway/console/assets.h"
+#include "gateway/console/bucket_calls.h"
 #include "gateway/console/cluster_json.h"
 #include "gateway/console/item_calls.h"
 #include "gateway/console/job_calls.h"
@@ -166,20 +167,23 @@ void ServeCall(const Sources& sources, const HttpRequest& request, const std::st
   if (action == kListRegions) run = RunListRegions;
   if (action == kDescribeCluster) run = RunInspect;
   if (action == kDescribeCache) run = RunListCacheClients;
-  run(sources.door.worker(0),
-      {.method = std::string(method),
-       .body = request.body,
-       .caller = *caller,
-       .authorizer = *caller == nullptr ? nullptr : &sources.authenticator->authorizer(),
-       .path = sources.door.calls(),
-       .has_left = request.has_left},
-      [send = std::move(respond), is_read = method == "GetItem" || action == kRedisRead](
-          absl::StatusOr<std::string> json) mutable {
-        HttpResponse response =
-            json.ok() ? Page(200, kJsonType, *std::move(json)) : ErrorPage(json.status());
-        response.is_repeatable = is_read;
-        send(std::move(response));
-      });
+  const ConsoleCall call{
+      .method = std::string(method),
+      .body = request.body,
+      .caller = *caller,
+      .authorizer = *caller == nullptr ? nullptr : &sources.authenticator->authorizer(),
+      .path = sources.door.calls(),
+      .has_left = request.has_left};
+  const bool is_read = method == "GetItem" || method == kListBucket || action == kRedisRead;
+  CallDone done = [send = std::move(respond), is_read](absl::StatusOr<std::string> json) mutable {
+    HttpResponse response =
+        json.ok() ? Page(200, kJsonType, *std::move(json)) : ErrorPage(json.status());
+    response.is_repeatable = is_read;
+    send(std::move(response));
+  };
+  if (method == kListBucket)
+    return RunListBucket(sources.door.key_value().shard(0), call, std::move(done));
+  run(sources.door.worker(0), call, std::move(done));
 }
 
 }  // namespace
@@ -198,6 +202,7 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
     std::optional<std::string> action = method == "redis" ? kRedisRead : ActionOfJobCall(method);
     if (!action.has_value()) action = ActionOfTriggerCall(method);
     if (IsItemCall(method)) action = absl::StrCat("dynamodb:", method);
+    if (method == kListBucket) action = "dynamodb:Scan";
     if (method == "ListRegions") action = kListRegions;
     if (method == "Inspect") action = kDescribeCluster;
     if (method == "ListCacheClients") action = kDescribeCache;
@@ -206,7 +211,7 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
                                                   "The console has no such call")));
     }
     // Calls for items pass the gateway's admission instead.
-    if (IsItemCall(method))
+    if (IsItemCall(method) || method == kListBucket)
       return ServeCall(sources, request, request_id, method, *action, std::move(respond));
     if (polls.use_count() > kPollsMax) {
       return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kThrottling,

@@ -7,8 +7,8 @@
 //   POST /console/cluster  the cluster's state (cluster_json.h); ringleader:DescribeCluster
 //   POST /console/redis    Redis keys and values (redis_keys.h)
 //   POST /console/METHOD   a call on jobs, schedules or backups (job_calls.h), on triggers
-//                          (trigger_calls.h), on regions (region_calls.h) or on an item
-//                          (item_calls.h)
+//                          (trigger_calls.h), on regions (region_calls.h), on an item
+//                          (item_calls.h) or on a bucket (bucket_calls.h)
 //
 // Calls over TLS are signed with Signature Version 4 for the service "ringleader". Errors have the
 // form of the DynamoDB API. The page uses that API for tables, items and backups.

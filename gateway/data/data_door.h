@@ -69,6 +69,8 @@ class DataDoor : public Service {
   // Serves Detours.Exchange, which only a coordinator offers.
   Service& detours() const { return *relay_; }
 
+  KeyValueService& key_value() const { return *key_value_; }
+
   // See Worker::ApplyMap.
   void ApplyMap(coordinator::v1::MapUpdate update, const std::function<void()>& on_misfit);
 

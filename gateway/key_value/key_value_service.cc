@@ -163,8 +163,7 @@ class KeyValueService::Handler : public CallHandler {
     }
     const size_t number =
         parsed->subject.has_value() ? *parsed->subject : service_.calls_++ / kCallsPerWorkerTurn;
-    call_ =
-        std::make_shared<ServedCall>(start_, *service_.shards_[number % service_.shards_.size()]);
+    call_ = std::make_shared<ServedCall>(start_, service_.shard(number));
     call_->Begin(std::move(arrival), std::move(parsed->serve));
   }
   void OnPeerFinished() override {

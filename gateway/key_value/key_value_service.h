@@ -65,6 +65,8 @@ class KeyValueService : public Service {
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
+  // Any number selects the shard of a worker.
+  KeyValueShard& shard(size_t number) const { return *shards_[number % shards_.size()]; }
   // Takes the time of each map update, from one thread.
   void NoteTime(int64_t time_us);
   // Refuses further calls and ends the streams, so that their clients go elsewhere.

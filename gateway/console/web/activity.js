@@ -8,7 +8,8 @@ import { decodeBytes, storedText } from "./text.js";
 /**
  * The messages of inspection.proto.
  * @typedef {{table: string, index: string, key: string, keyIsPartial: boolean, keyIsHidden: boolean}} Subject
- * @typedef {{subject: Subject, reads: number, writes: number, throttled: number, busy: number}} Contributor
+ * @typedef {{subject: Subject, reads: number, cached: number, writes: number, throttled: number,
+ *   busy: number}} Contributor
  * @typedef {{queueUs: number, leaseUs: number, lockUs: number, replicationUs: number, diskUs: number,
  *   retriesUs: number, attempts: number, node: string, leaseHolder: string, subject?: Subject,
  *   overloadedBy: string}} Timing
@@ -55,6 +56,7 @@ function stagesOf({ durationUs, timing, process, overloadedBy }) {
 /** @type {[string, (row: Contributor) => string, "number"][]} */
 const RATES = [
   ["Reads/s", (row) => formatNumber(row.reads), "number"],
+  ["Cached/s", (row) => formatNumber(row.cached), "number"],
   ["Writes/s", (row) => formatNumber(row.writes), "number"],
   ["Throttled/s", (row) => formatNumber(row.throttled), "number"],
 ];

@@ -201,7 +201,7 @@ export const inspect = (input) => post("ringleader", "/console/Inspect", {}, JSO
 /** @returns {Promise<import("./clients.js").Clients>} */
 export const listCacheClients = () => post("ringleader", "/console/ListCacheClients");
 
-/** Calls a method that item_calls.h serves. @param {string} method @param {object} input */
+/** Calls a method that item_calls.h or bucket_calls.h serves. @param {string} method @param {object} input */
 export const itemCall = (method, input) => post("dynamodb", `/console/${method}`, {}, JSON.stringify(input));
 
 /** Makes a request of redis_keys.h. @param {object} input */

@@ -1,6 +1,6 @@
 // The Buckets page, which shows keys and values as text. client/key_value/bucket_items.h has their format.
 
-import { ApiError, describeTable, dynamodb, listTables, serverTimeMs } from "./api.js";
+import { ApiError, describeTable, dynamodb, itemCall, listTables, serverTimeMs } from "./api.js";
 import { element, fill, find, formatTime, note, table } from "./dom.js";
 import { button, offer, Pager, reporting } from "./forms.js";
 import { formatValue } from "./notation.js";
@@ -12,7 +12,7 @@ import { decodeBytes, storedNotation, storedText } from "./text.js";
 const REFRESH_MS_PER_READ = 5000;
 const PAGE_KEYS = 50;
 const SAMPLED_ITEMS = 5;
-const READS_PER_PAGE_MAX = 200; // A prefix drops the keys of a hashed bucket, so one page can need many reads.
+const READS_PER_PAGE_MAX = 200; // A scan drops the keys outside the prefix, so one page can need many reads.
 const DESCRIBED_TABLES_MAX = 100; // Each costs one call. The further tables are offered unchecked.
 const CELL_CHARACTERS_MAX = 200;
 const EXPIRED_FOR_SECONDS_MAX = 5 * 365 * 86400; // An older time is no expiry time, as in DynamoDB.
@@ -20,12 +20,15 @@ const EXPIRED_FOR_SECONDS_MAX = 5 * 365 * 86400; // An older time is no expiry t
 const choice = find("bucket-name", HTMLSelectElement);
 const prefix = find("bucket-prefix", HTMLInputElement);
 const valueCard = find("bucket-value", HTMLElement);
-/** @type {Pager<unknown>} */
+/** @type {Pager<Item | undefined>} */
 const pager = new Pager("bucket-previous", "bucket-next");
 /** Whether each table is a bucket, since the page was opened. @type {Map<string, boolean>} */
 const verdicts = new Map();
 let isAnyTableHidden = false;
-/** What the page is to show. @type {{name?: string, wanted: string, starts: unknown[], key?: string}} */
+/**
+ * What the page is to show.
+ * @type {{name?: string, wanted: string, starts: (Item | undefined)[], key?: string}}
+ */
 let position = { wanted: "", starts: [undefined] };
 /** @type {Item[]} */
 let shownItems = [];
@@ -62,8 +65,13 @@ function showValue(key) {
   fill("bucket-value", element("h2", "", storedText(item.key.S ?? "")), element("pre", "", valueOf(item)));
 }
 
-/** @param {Table} described @param {string} wanted prefix @param {unknown} ExclusiveStartKey */
-function readPage({ TableName, KeySchema }, wanted, ExclusiveStartKey) {
+/**
+ * Returns the next keys in their order. Before cluster version 14, only a bucket with a sort key has an order.
+ * @param {Table} described @param {string} wanted prefix @param {Item | undefined} ExclusiveStartKey
+ */
+async function readPage({ TableName, KeySchema }, wanted, ExclusiveStartKey) {
+  const sorted = await itemCall("ListBucket", { TableName, Prefix: wanted, After: ExclusiveStartKey?.key.S });
+  if (!sorted.NeedsScan) return sorted;
   const request = { TableName, ExclusiveStartKey, ConsistentRead: true, Limit: PAGE_KEYS };
   const names = wanted ? { "#key": "key" } : undefined;
   const values = wanted ? { ":prefix": { S: wanted } } : undefined;

@@ -62,11 +62,13 @@ function testValues() {
   pageTest("faithful: the Activity page shows a key without the server's escapes", async (page) => {
     await alter(page, "/Inspect", ({ activity }) => {
       activity.keys = ['hot \\"key\\"', "é\\\\n\\n", "\\xc3\\xa9\\xff"]
-        .map((key) => ({ subject: { table: "t", key }, reads: 1, writes: 0, throttled: 0 }));
+        .map((key) => ({ subject: { table: "t", key }, reads: 9, cached: 7, writes: 0, throttled: 0 }));
     });
     await page.goto(`${OPEN}/console/#activity`);
     await shows(page, "#top-keys", "hot");
     assert.deepEqual(await page.locator("#top-keys .text").allTextContents(), ['hot "key"', "é\\n\n", "é\\xff"]);
+    const cached = await page.locator("#top-keys td[data-title='Cached/s']").allTextContents();
+    assert.deepEqual(cached.map(Number), [7, 7, 7]);
   });
 
   pageTest("faithful: neither a line end nor a space slips into a key", async (page) => {

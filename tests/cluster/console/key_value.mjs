@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { control, dynamodb, MARKUP, OPEN, openAs, pageTest, picture, press, ringctl, shows } from "./harness.mjs";
+import {
+  alter, control, dynamodb, MARKUP, OPEN, openAs, pageTest, picture, press, ringctl, shows,
+} from "./harness.mjs";
 
 const column = (page, list, title) => page.locator(`${list} td[data-title=${title}]`).allTextContents();
 
@@ -39,6 +41,31 @@ export function testKeyValue() {
     await page.goto(`${OPEN}/console/#buckets/music`);
     await shows(page, "#error", "music is not a bucket");
     for (const name of ["hashed", "ordered"]) control("table", "delete", name);
+  });
+
+  pageTest("buckets: the keys of several partitions come in order, by prefix and page by page", async (page) => {
+    const keys = Array.from({ length: 70 }, (_, i) => `p/${100 + i}`);
+    for (const key of ["a", "q"]) control("kv", "put", "spread", key, "outside");
+    await Promise.all(keys.map((S) =>
+      dynamodb("PutItem", { TableName: "spread", Item: { key: { S }, value: { S: `of ${S}` } } })));
+    await page.goto(`${OPEN}/console/#buckets/spread`);
+    await shows(page, "#bucket-keys tr", "p/148");
+    assert.deepEqual(await column(page, "#bucket-keys", "Key"), ["a", ...keys.slice(0, 49)]);
+    await page.fill("#bucket-prefix", "p/");
+    await press(page.locator("#bucket-form"), "List keys");
+    await shows(page, "#bucket-keys tr", "p/149");
+    assert.deepEqual(await column(page, "#bucket-keys", "Key"), keys.slice(0, 50));
+    await page.click("#bucket-next");
+    await shows(page, "#bucket-keys tr", "p/169");
+    assert.deepEqual(await column(page, "#bucket-keys", "Value"), keys.slice(50).map((key) => `of ${key}`));
+
+    // A cluster before version 14 has no pages, and answers in this way.
+    await alter(page, "/ListBucket", (answer) => { answer.NeedsScan = true; answer.Items = []; });
+    await page.fill("#bucket-prefix", "p/11");
+    await press(page.locator("#bucket-form"), "List keys");
+    await shows(page, "#bucket-keys tr", "p/110");
+    assert.deepEqual((await column(page, "#bucket-keys", "Key")).sort(), keys.slice(10, 20));
+    control("table", "delete", "spread");
   });
 
   pageTest("buckets: only a user who may describe the tables is told that there is none", async (page) => {
