@@ -73,15 +73,17 @@ async function start(options = {}) {
   return { ...addressesOf(printed), pid: Number(child.pid), stop };
 }
 
-const { AccessDeniedError, ConditionFailedError, LostError, NotFoundError, RingleaderError } = errors;
-const { UnavailableError, UnknownOutcomeError, ValidationError } = errors;
+const { AccessDeniedError, ConditionFailedError, FenceLostError, LostError, NotFoundError } = errors;
+const { PositionLostError, RingleaderError, UnavailableError, UnknownOutcomeError, ValidationError } = errors;
 
 // An ES module can import only the names that are spelled out here.
 module.exports = {
   AccessDeniedError,
   ConditionFailedError,
+  FenceLostError,
   LostError,
   NotFoundError,
+  PositionLostError,
   RingleaderError,
   UnavailableError,
   UnknownOutcomeError,

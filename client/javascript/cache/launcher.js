@@ -1,6 +1,7 @@
 // Starts the agent that all processes with the same user, cluster and settings share.
-const { childProcess, crypto, os, path, performance } = require("../builtins.js");
+const { childProcess, crypto, performance } = require("../builtins.js");
 const { programPath } = require("../program.js");
+const { defaultName } = require("./settings.js");
 
 const START_PERIOD_MS = 1000;
 const STARTS_MAX = 8;
@@ -28,6 +29,7 @@ class Launcher {
       RING_CACHE_BYTES: String(Math.floor(settings.bytesMax / 2)),
       RING_ROUTE: process.env.RING_ROUTE || "auto",
       ...(label.includes("/secured/") && { RING_CERTIFICATES: settings.certificates }),
+      ...(settings.clientName && { RINGLEADER_CLIENT_NAME: settings.clientName }),
     };
     const named = ["2", label.split("/")[0], ...Object.values(this.#variables)].join("\n");
     this.name = settings.agent ?? crypto.createHash("sha256").update(named).digest("hex").slice(0, 32);
@@ -59,10 +61,9 @@ class Launcher {
     this.#errors = "";
     const inherited = Object.entries(process.env).filter(([name]) => !/^(RING|AWS)_/.test(name));
     const words = ["agent", "--stop-when-unused", `--name=${this.name}`];
-    const name = process.env.RINGLEADER_CLIENT_NAME || `${path.basename(process.argv[1] ?? "node")}@${os.hostname()}`;
     // In its own session, the agent keeps answering writers while the application's group is stopped.
     const child = childProcess.spawn(programPath("ringleader"), words, {
-      env: { ...Object.fromEntries(inherited), ...this.#variables, RINGLEADER_CLIENT_NAME: name },
+      env: { ...Object.fromEntries(inherited), RINGLEADER_CLIENT_NAME: defaultName(), ...this.#variables },
       cwd: "/",
       detached: true,
       stdio: ["ignore", "ignore", "pipe"],

@@ -1,19 +1,27 @@
 // The options of cache(), with their checks.
-const { path, util } = require("../builtins.js");
+const { os, path, util } = require("../builtins.js");
 
 const { inspect } = util;
 
 /** @typedef {ReturnType<typeof checkedSettings>} Settings */
 
-/** @param {import("../index").CacheOptions} options */
-function checkedSettings(options) {
+/** Returns the name under which the cluster knows a client that has no option `name`. */
+function defaultName() {
+  return process.env.RINGLEADER_CLIENT_NAME || `${path.basename(process.argv[1] ?? "node")}@${os.hostname()}`;
+}
+
+/**
+ * @param {import("../index").CacheOptions} options
+ * @param {string} [name] The client's own.
+ */
+function checkedSettings(options, name) {
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
     throw new TypeError('The options of cache() are an object, such as { coordinators: ["127.0.0.1:7000"] }.');
   }
   const { coordinators, bytesMax = 64 << 20, certificates, agent, skipMiddleware, trustRoute, ...others } = options;
-  for (const name of Object.keys(others)) {
+  for (const other of Object.keys(others)) {
     const known = "coordinators, bytesMax, certificates, agent, skipMiddleware and trustRoute";
-    throw new TypeError(`cache() has no option ${name}. There are ${known}.`);
+    throw new TypeError(`cache() has no option ${other}. There are ${known}.`);
   }
   if (agent !== undefined && (typeof agent !== "string" || agent === "" || Buffer.byteLength(agent) > 64)) {
     throw new TypeError(`agent must be a name of 1 to 64 bytes, not ${inspect(agent)}.`);
@@ -32,7 +40,8 @@ function checkedSettings(options) {
   const folder = certificates || process.env.RING_CERTIFICATES;
   const resolved = folder ? path.resolve(folder) : "";
   const flags = { skipMiddleware: Boolean(skipMiddleware), trustRoute: Boolean(trustRoute) };
-  return { coordinators: addresses.join(","), bytesMax, certificates: resolved, agent, ...flags };
+  const clientName = name || process.env.RINGLEADER_CLIENT_NAME || "";
+  return { coordinators: addresses.join(","), bytesMax, certificates: resolved, agent, clientName, ...flags };
 }
 
-module.exports = { checkedSettings };
+module.exports = { checkedSettings, defaultName };

@@ -67,7 +67,7 @@ class Counters {
  * @param {Record<string, number>} series
  */
 function metric(suffix, meaning, series) {
-  const name = `ringleader_sdk_cache_${suffix}`;
+  const name = `ringleader_${suffix}`;
   const lines = Object.entries(series).map(([labels, value]) => `${name}${labels} ${value}\n`);
   const type = name.endsWith("_total") ? "counter" : "gauge";
   return `# HELP ${name} ${meaning}\n# TYPE ${name} ${type}\n${lines.join("")}`;
@@ -78,13 +78,28 @@ function prometheusText({ hits, slowHits, misses, bypassed, failures, entries, b
   const labelled = Object.entries(reasons).map(([reason, count]) => [`{reason="${reason}"}`, count]);
   const reads = { '{result="hit"}': hits, '{result="miss"}': misses, '{result="bypassed"}': bypassed };
   return (
-    metric("reads_total", "Reads, by who answered them.", reads) +
-    metric("reasons_total", "Reads that were not hits, by reason.", Object.fromEntries(labelled)) +
-    metric("slow_hits_total", "Hits that passed through the SDK or its hooks.", { "": slowHits }) +
-    metric("failures_total", "Times that the agent could not be used.", { "": failures }) +
-    metric("entries", "Results in this process.", { "": entries }) +
-    metric("bytes", "The memory that they use.", { "": bytes })
+    metric("sdk_cache_reads_total", "Reads, by who answered them.", reads) +
+    metric("sdk_cache_reasons_total", "Reads that were not hits, by reason.", Object.fromEntries(labelled)) +
+    metric("sdk_cache_slow_hits_total", "Hits that passed through the SDK or its hooks.", { "": slowHits }) +
+    metric("sdk_cache_failures_total", "Times that the agent could not be used.", { "": failures }) +
+    metric("sdk_cache_entries", "Results in this process.", { "": entries }) +
+    metric("sdk_cache_bytes", "The memory that they use.", { "": bytes })
   );
 }
 
-module.exports = { Counters, prometheusText };
+/**
+ * @param {string} service
+ * @param {ReadonlyMap<string, {hit: number, miss: number}>} reads By bucket.
+ */
+function bucketReadsText(service, reads) {
+  const quoted = (/** @type {string} */ text) => `"${text.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`;
+  const series = [...reads].flatMap(([bucket, counts]) =>
+    Object.entries(counts).map(([result, count]) => [
+      `{service=${quoted(service)},bucket=${quoted(bucket)},result="${result}"}`,
+      count,
+    ]),
+  );
+  return metric("client_bucket_reads_total", "Reads of each bucket with the cache on.", Object.fromEntries(series));
+}
+
+module.exports = { Counters, bucketReadsText, prometheusText };

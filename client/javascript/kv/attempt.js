@@ -19,6 +19,7 @@ const ERRORS = {
   INVALID_ARGUMENT: errors.ValidationError,
   FAILED_PRECONDITION: errors.ConditionFailedError,
   NOT_FOUND: errors.NotFoundError,
+  OUT_OF_RANGE: errors.PositionLostError,
   UNAUTHENTICATED: errors.AccessDeniedError,
   PERMISSION_DENIED: errors.AccessDeniedError,
 };
@@ -28,6 +29,7 @@ const ERRORS = {
  * @property {number} silenceMs The attempt ends when its server is silent for this long.
  * @property {number} limitMs It ends after this time in any case.
  * @property {AbortSignal} [signal]
+ * @property {boolean} [continuesState] ABORTED then means that the state is gone, so a retry cannot help.
  * @property {(message: any) => unknown} [onMessage] It makes it a stream, and ends that by returning true.
  */
 
@@ -155,6 +157,7 @@ class Attempt {
       }
     }
     if (code === "OK") [code, details] = ["UNAVAILABLE", "the server has ended the stream"];
+    if (code === "ABORTED" && this.#limits.continuesState) code = "FAILED_PRECONDITION";
     const described = `${this.#channel.address}: ${code}: ${details}`;
     if (RETRYABLE.has(code)) {
       this.#connection.avoid(this.#channel, code);

@@ -1,28 +1,29 @@
-// A bucket and its transactions. index.d.ts describes their calls.
-const { Held, KeyClaim, Lock } = require("./claims.js");
+// A bucket. index.d.ts describes its calls.
+const { Held, KeyClaim } = require("./claims.js");
+const { BYTES, readEntry } = require("./codec.js");
 const { unknownOutcome } = require("./connection.js");
-const { RingleaderError, UnavailableError } = require("./errors.js");
+const { readEntries } = require("./entries.js");
+const { ConditionFailedError, RingleaderError, UnavailableError } = require("./errors.js");
+const { changeBatches } = require("./feed.js");
+const { BucketTransaction } = require("./transaction.js");
+const { runUpdate } = require("./update.js");
 const values = require("./values.js");
 const { keepingAlive } = require("./waiting.js");
 const { Watch, keyStates, prefixStates } = require("./watch.js");
 
-const { dataOf, entryOf, keyOf, keysOf, lifetimeOf, milliseconds, optionsOf, pairsOf, refuseOthers, versionOf } =
-  values;
+const { addendOf, entryOf, expiryOf, keyOf, keysOf, lifetimeOf, limitOf, milliseconds, optionsOf } = values;
+const { pairsOf, refuseOthers, signalOf, versionOf } = values;
 
-/** @typedef {import("./index").Bucket} Calls */
+/** @typedef {import("./index").Bucket<any>} Calls */
 /** @typedef {import("./index").CallOptions} CallOptions */
-
-/** @param {CallOptions} options */
-function signalOf(options) {
-  const { signal, ...others } = optionsOf(options);
-  refuseOthers(others);
-  return signal;
-}
 
 /** @param {any} message Returns a function that copies the entry, because the program may change its bytes. */
 function entryCopier(message) {
   const entry = entryOf(message);
-  return () => entry && { value: Buffer.from(entry.value), version: entry.version };
+  if (!entry) return () => undefined;
+  const [{ value, version }, endsMs] = [entry, entry.expiresAt?.getTime()];
+  if (endsMs === undefined) return () => ({ value: Buffer.from(value), version });
+  return () => ({ value: Buffer.from(value), version, expiresAt: new Date(endsMs) });
 }
 
 /** @param {any} message */
@@ -38,77 +39,42 @@ function pageCopier(message) {
   return () => new Map(pairs.map(([key, value]) => [key, Buffer.from(value)]));
 }
 
-class Transaction {
-  /** @type {Record<string, object[]>} */
-  #fields = { conditions: [], writes: [], locks: [] };
-  #commit;
-
-  /** @param {(fields: object, options: CallOptions) => Promise<unknown>} commit */
-  constructor(commit) {
-    this.#commit = commit;
-  }
-
-  /**
-   * @param {string} field
-   * @param {object} message
-   */
-  #add(field, message) {
-    this.#fields[field].push(message);
-    return this;
-  }
-
-  ifVersion(/** @type {string} */ key, /** @type {bigint} */ version) {
-    return this.#add("conditions", { key: keyOf(key), version: versionOf(version) });
-  }
-
-  ifAbsent(/** @type {string} */ key) {
-    return this.#add("conditions", { key: keyOf(key), exists: false });
-  }
-
-  ifPresent(/** @type {string} */ key) {
-    return this.#add("conditions", { key: keyOf(key), exists: true });
-  }
-
-  ifHeld(/** @type {unknown} */ lock) {
-    return this.#add("locks", Lock.holdingOf(lock));
-  }
-
-  put(/** @type {string} */ key, /** @type {unknown} */ value, /** @type {{ttlMs?: number}} */ options = {}) {
-    const { ttlMs, ...others } = optionsOf(options);
-    refuseOthers(others);
-    return this.#add("writes", { key: keyOf(key), value: dataOf(value), ttlMs: lifetimeOf(ttlMs) });
-  }
-
-  delete(/** @type {string} */ key) {
-    return this.#add("writes", { key: keyOf(key), remove: true });
-  }
-
-  async commit(options = {}) {
-    await this.#commit(
-      Object.fromEntries(Object.entries(this.#fields).map(([name, all]) => [name, [...all]])),
-      options,
-    );
-  }
-}
-
 /** @implements {Calls} */
 class Bucket {
   #connection;
   #cache;
   #getPrefix;
+  #format;
+  #reads;
 
   /**
    * @param {import("./connection.js").Connection} connection
    * @param {import("./cache.js").BucketCache | undefined} cache
    * @param {string} name
    * @param {boolean} isOrdered
+   * @param {import("./codec.js").Format} format
    */
-  constructor(connection, cache, name, isOrdered) {
+  constructor(connection, cache, name, isOrdered, format) {
     this.#connection = connection;
     this.#cache = cache;
     this.#getPrefix = `Get ${name} `;
+    this.#format = format;
+    this.#reads = cache?.readsOf(name) ?? { hit: 0, miss: 0 };
     this.name = name;
     this.isOrdered = isOrdered;
+  }
+
+  /**
+   * Refuses the bucket of another client, which may belong to another cluster.
+   * @param {any} bucket
+   * @param {import("./connection.js").Connection} connection
+   * @returns {import("./transaction.js").Place}
+   */
+  static placeOf(bucket, connection) {
+    if (Object(bucket) === bucket && #connection in bucket && bucket.#connection === connection) {
+      return { name: bucket.name, format: bucket.#format };
+    }
+    throw new TypeError("A step of a client's transaction begins with a bucket that this client has opened.");
   }
 
   /**
@@ -133,45 +99,66 @@ class Bucket {
     return this.#cache?.read(key, method, { bucket: this.name, ...fields }, copierOf, signalOf(options));
   }
 
+  /**
+   * Makes a write whose error names the key if its condition fails.
+   * @param {string} method
+   * @param {{key: string} & Record<string, unknown>} fields
+   * @param {CallOptions} options
+   */
+  async #write(method, fields, options) {
+    await this.#call(method, fields, options).catch((error) => {
+      throw error instanceof ConditionFailedError ? Object.assign(error, { bucket: this.name, key: fields.key }) : error;
+    });
+  }
+
+  /** @type {(key: string, options: CallOptions) => Promise<import("./index").Entry | undefined>} */
+  async #getBytes(key, options) {
+    const copy = await this.#cached("Get", key, { key }, entryCopier, options);
+    return copy ? copy() : entryOf(await this.#call("Get", { key }, options));
+  }
+
   /** @type {Calls["get"]} */
   async get(key, options) {
     keyOf(key);
     const kept = options ? undefined : this.#cache?.findAtOnce(this.#getPrefix + key);
-    if (kept) return kept.copy();
-    const copy = await this.#cached("Get", key, { key }, entryCopier, options ?? {});
-    return copy ? copy() : entryOf(await this.#call("Get", { key }, options ?? {}));
+    if (kept) this.#reads.hit++;
+    const entry = kept ? kept.copy() : await this.#getBytes(key, options ?? {});
+    return this.#format === BYTES ? entry : readEntry(this.#format, key, entry);
   }
 
   /** @type {Calls["batchGet"]} */
   async batchGet(given, options = {}) {
     const keys = keysOf(given);
     const copy = await this.#cached("BatchGet", JSON.stringify(keys), { keys }, batchCopier, options);
-    return copy ? copy() : ((await this.#call("BatchGet", { keys }, options)).values ?? []).map(entryOf);
+    /** @type {unknown[]} */
+    const found = copy ? copy() : ((await this.#call("BatchGet", { keys }, options)).values ?? []).map(entryOf);
+    return found.map((entry, index) => readEntry(this.#format, keys[index], entry));
   }
 
   /** @type {Calls["entries"]} */
   async entries(prefix = "", options = {}) {
     const copy = await this.#cached("List", keyOf(prefix), { prefix }, pageCopier, options);
-    if (copy) return copy();
-    const found = new Map();
-    for await (const [key, value] of this.#scan({ prefix }, options)) found.set(key, value);
+    const found = copy ? copy() : await readEntries(this.#connection, { bucket: this.name, prefix }, signalOf(options));
+    if (this.#format !== BYTES) for (const [key, bytes] of found) found.set(key, this.#format.read(key, bytes));
     return found;
+  }
+
+  /** @type {Calls["page"]} */
+  async page(prefix = "", options = {}) {
+    const { after, limit, reverse, ...others } = optionsOf(options);
+    const fields = { prefix: keyOf(prefix), after: keyOf(after ?? ""), limit: limitOf(limit, 10_000), reverse };
+    const { entries = [], next } = await this.#call("Page", fields, others);
+    const read = (/** @type {any} */ { key, ...stored }) =>
+      readEntry(this.#format, key, { key, ...entryOf({ found: true, ...stored }) });
+    return { entries: entries.map(read), next };
   }
 
   /** @type {Calls["list"]} */
   async *list(prefix = "", options = {}) {
-    for await (const [key] of this.#scan({ prefix, keysOnly: true }, options)) yield key;
-  }
-
-  /**
-   * @param {object} fields
-   * @param {CallOptions} options
-   */
-  async *#scan(fields, options) {
     let pageToken;
     do {
-      const page = await this.#call("List", { ...fields, pageToken }, options);
-      yield* pairsOf(page);
+      const page = await this.#call("List", { prefix, keysOnly: true, pageToken }, options);
+      for (const { key } of page.entries ?? []) yield key;
       pageToken = page.nextPageToken;
     } while (pageToken);
   }
@@ -180,38 +167,46 @@ class Bucket {
   async put(key, value, options = {}) {
     const { ttlMs, ifAbsent, ifVersion, ...others } = optionsOf(options);
     const condition = { ifAbsent, ifVersion: ifVersion === undefined ? undefined : versionOf(ifVersion) };
-    await this.#call("Put", { key: keyOf(key), value: dataOf(value), ttlMs: lifetimeOf(ttlMs), ...condition }, others);
+    const fields = { key: keyOf(key), value: this.#format.write(value), ttlMs: lifetimeOf(ttlMs), ...condition };
+    await this.#write("Put", fields, others);
   }
 
   /** @type {Calls["delete"]} */
   async delete(key, options = {}) {
     const { ifVersion, ...others } = optionsOf(options);
     const fields = { key: keyOf(key), ifVersion: ifVersion === undefined ? undefined : versionOf(ifVersion) };
-    await this.#call("Delete", fields, others);
+    await this.#write("Delete", fields, others);
   }
 
-  /**
-   * @param {string} key
-   * @param {number | bigint} by
-   * @param {import("./index").WriteOptions} options
-   * @returns {Promise<any>}
-   */
-  async increment(key, by = 1, options = {}) {
+  /** @type {Calls["update"]} */
+  async update(key, change, options = {}) {
     const { ttlMs, ...others } = optionsOf(options);
-    if (typeof by === "bigint" ? by !== BigInt.asIntN(64, by) : !Number.isSafeInteger(by)) {
-      throw new TypeError("increment() adds an integer of up to 64 bits.");
+    if (typeof change !== "function") throw new TypeError("update() takes a function from the old value to the new one.");
+    const subject = { bucket: this.name, key: keyOf(key), ttlMs: lifetimeOf(ttlMs) };
+    return runUpdate(this.#connection, subject, this.#format, await this.#getBytes(key, others), change, others.signal);
+  }
+
+  /** @type {(key: string, by?: number | bigint, options?: import("./index").WriteOptions) => Promise<any>} */
+  async increment(key, by, options) {
+    return (await this.incrementCounter(key, by, options)).value;
+  }
+
+  /** @type {(key: string, by?: number | bigint, options?: import("./index").WriteOptions) => Promise<any>} */
+  async incrementCounter(key, by = 1, options = {}) {
+    const { ttlMs, ...others } = optionsOf(options);
+    const fields = { key: keyOf(key), by: addendOf(by), ttlMs: lifetimeOf(ttlMs) };
+    const { value = 0n, expiresAtMs } = await this.#call("Increment", fields, others);
+    if (typeof by !== "bigint" && !Number.isSafeInteger(Number(value))) {
+      throw new RangeError(`The increment was applied, but a number cannot hold its sum ${value}. Pass a bigint.`);
     }
-    const { value = 0n } = await this.#call("Increment", { key: keyOf(key), by, ttlMs: lifetimeOf(ttlMs) }, others);
-    if (typeof by === "bigint") return value;
-    if (Number.isSafeInteger(Number(value))) return Number(value);
-    throw new RangeError(`The increment was applied, but a number cannot hold its sum ${value}. Pass a bigint.`);
+    return { value: typeof by === "bigint" ? value : Number(value), expiresAt: expiryOf(expiresAtMs) };
   }
 
   /** @type {Calls["touch"]} */
   async touch(key, ttlMs, options = {}) {
     if (ttlMs === undefined)
       throw new TypeError("touch() needs a lifetime in milliseconds, or null for an unlimited one.");
-    await this.#call("Touch", { key: keyOf(key), ttlMs: lifetimeOf(ttlMs) }, options);
+    await this.#write("Touch", { key: keyOf(key), ttlMs: lifetimeOf(ttlMs) }, options);
   }
 
   /** @type {Calls["batchWrite"]} */
@@ -219,8 +214,9 @@ class Bucket {
     const [{ puts = {}, deletes = [], ...unknown }, { ttlMs, ...others }] = [optionsOf(batch), optionsOf(options)];
     refuseOthers(unknown);
     const pairs = Symbol.iterator in puts ? [.../** @type {Iterable<any>} */ (puts)] : Object.entries(puts);
+    const lifetime = lifetimeOf(ttlMs);
     const writes = [
-      ...pairs.map(([key, value]) => ({ key: keyOf(key), value: dataOf(value), ttlMs: lifetimeOf(ttlMs) })),
+      ...pairs.map(([key, value]) => ({ key: keyOf(key), value: this.#format.write(value), ttlMs: lifetime })),
       ...keysOf(deletes).map((key) => ({ key, remove: true })),
     ];
     await this.#call("BatchWrite", { writes }, others);
@@ -242,29 +238,37 @@ class Bucket {
     }
   }
 
-  /** @returns {import("./index").Transaction} */
   transaction() {
-    return new Transaction((fields, options) => this.#call("Commit", fields, options));
+    return new BucketTransaction(this.#connection, { name: this.name, format: this.#format });
   }
 
   /** @type {(key: string, options?: import("./index").WatchOptions) => any} */
   watch(key, options) {
-    return new Watch(this.#connection, "Watch", { bucket: this.name, key: keyOf(key) }, keyStates(), options);
+    const request = { bucket: this.name, key: keyOf(key) };
+    return new Watch(this.#connection, "Watch", request, keyStates(key, this.#format), options);
   }
 
   /** @type {(prefix: string, options?: import("./index").WatchOptions) => any} */
   watchPrefix(prefix, options) {
     const request = { bucket: this.name, prefix: keyOf(prefix) };
-    return new Watch(this.#connection, "WatchPrefix", request, prefixStates(), options);
+    return new Watch(this.#connection, "WatchPrefix", request, prefixStates(this.#format), options);
+  }
+
+  /** @type {(prefix?: string, options?: import("./index").FeedOptions) => any} */
+  changes(prefix = "", options = {}) {
+    const { after, limit, ...others } = optionsOf(options);
+    const request = { bucket: this.name, prefix: keyOf(prefix), after: keyOf(after ?? ""), limit: limitOf(limit, 1000) };
+    return new Watch(this.#connection, "Changes", request, changeBatches(request, this.#format), others);
   }
 
   /** @type {(...given: Parameters<Calls["keep"]>) => Promise<any>} */
   async keep(key, value, options = {}) {
     const { termMs = 10_000, ...others } = optionsOf(options);
-    const claim = new KeyClaim(this.#connection, { bucket: this.name, key: keyOf(key), value: dataOf(value) }, termMs);
+    const entry = { bucket: this.name, key: keyOf(key), value: this.#format.write(value) };
+    const claim = new KeyClaim(this.#connection, entry, termMs);
     await claim.keep(signalOf(others));
     return new Held(claim);
   }
 }
 
-module.exports = { Bucket, signalOf };
+module.exports = { Bucket };

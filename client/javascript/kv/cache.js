@@ -16,6 +16,8 @@ const TURN_MS = 1;
 const VALUE_BYTES = 200; // of the objects around one value
 const CONFIRMATION_MS = 5000;
 
+/** @typedef {{hit: number, miss: number}} Reads A miss is any read that this process's memory has not answered. */
+
 /** A client that is collected without close() releases its store too. */
 const collected = new FinalizationRegistry((/** @type {Store} */ store) => store.release());
 
@@ -61,6 +63,8 @@ class ClusterMark {
 
 class BucketCache {
   counters = new Counters();
+  /** @type {Map<string, Reads>} By bucket. */
+  reads = new Map();
   #connection;
   #cluster;
   #store;
@@ -75,10 +79,11 @@ class BucketCache {
    * @param {import("./connection.js").Connection} connection
    * @param {number | undefined} bytesMax
    * @param {string | undefined} agent
+   * @param {string | undefined} name
    */
-  constructor(connection, bytesMax, agent) {
+  constructor(connection, bytesMax, agent, name) {
     const { addresses: coordinators, security } = connection;
-    const settings = checkedSettings({ coordinators, bytesMax, agent, certificates: security?.folder });
+    const settings = checkedSettings({ coordinators, bytesMax, agent, certificates: security?.folder }, name);
     const ask = () => connection.retry("OpenBucket", { bucket: this.#bucket, mustExist: true }, CONFIRMATION_MS, 2000);
     this.#connection = connection;
     this.#cluster = connection.cluster = new ClusterMark(Boolean(security), ask);
@@ -92,8 +97,16 @@ class BucketCache {
     if (collected.unregister(this)) this.#store.release();
   }
 
+  /** @param {string} bucket A handle keeps the result, so that a hit looks nothing up. */
+  readsOf(bucket) {
+    const reads = this.reads.get(bucket) ?? { hit: 0, miss: 0 };
+    this.reads.set(bucket, reads);
+    return reads;
+  }
+
   /**
-   * Returns a result that is current, and counts its hit. Returns nothing if the read must wait for something.
+   * Returns a result that is current, whose hit the caller counts for its bucket. Returns nothing if the read must
+   * wait for something.
    * @param {string} key It names the method, the bucket, and the keys or the prefix.
    */
   findAtOnce(key) {
@@ -138,10 +151,11 @@ class BucketCache {
         )
       : ["", "", ""];
     this.#connection.checkOpen();
-    if (!parts) return this.#bypass("credentials_refused");
-    const [keys, began, { binding }] = [parts.join("\n"), performance.now(), this.#cluster];
+    const [keys, began, { binding }] = [parts?.join("\n"), performance.now(), this.#cluster];
     const kept = keys === this.#grant.keys && this.#find(key, began);
+    this.readsOf(request.bucket)[kept ? "hit" : "miss"]++;
     if (kept) return kept.copy;
+    if (keys === undefined) return this.#bypass("credentials_refused");
     this.#bucket = request.bucket;
     if (!binding?.holds(began)) return this.#bypass("starting");
     const [link, body] = [this.#store.linkOf(binding.label), encode(`${method}Request`, request)];

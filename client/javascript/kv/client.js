@@ -1,10 +1,13 @@
 // The client of the service in kv.proto (docs/key-value.md). index.d.ts describes its calls.
-const { Counters, prometheusText } = require("../cache/statistics.js");
-const { Bucket, signalOf } = require("./bucket.js");
+const { Counters, bucketReadsText, prometheusText } = require("../cache/statistics.js");
+const { Bucket } = require("./bucket.js");
 const { BucketCache } = require("./cache.js");
 const { Lock, LockClaim } = require("./claims.js");
+const { formatOf } = require("./codec.js");
 const { Connection } = require("./connection.js");
-const { dataOf, keyOf, optionsOf, refuseOthers } = require("./values.js");
+const { RingleaderError } = require("./errors.js");
+const { Transaction } = require("./transaction.js");
+const { dataOf, keyOf, optionsOf, refuseOthers, signalOf } = require("./values.js");
 const { keepingAlive, within } = require("./waiting.js");
 const { Watch, holderStates } = require("./watch.js");
 
@@ -19,15 +22,25 @@ class Client {
     const { addresses, timeoutMs, certificates, credentials, name, cache, cacheBytes, agent, ...others } = options;
     refuseOthers(others);
     this.#connection = new Connection({ addresses, timeoutMs, certificates, credentials, name });
-    this.#cache = cache ? new BucketCache(this.#connection, cacheBytes, agent) : undefined;
+    this.#cache = cache ? new BucketCache(this.#connection, cacheBytes, agent, name) : undefined;
   }
 
-  /** @type {Calls["bucket"]} */
+  /**
+   * @param {string} name
+   * @param {import("./index").BucketOptions & {codec?: import("./index").Codec<any>}} options
+   */
   async bucket(name, options = {}) {
-    const { ordered, mustExist, ...others } = optionsOf(options);
-    const request = { bucket: keyOf(name), ordered, mustExist };
+    const { ordered, mustExist, history, codec, ...others } = optionsOf(options);
+    const [request, format] = [{ bucket: keyOf(name), ordered, mustExist, history }, formatOf(name, codec)];
     const opened = await this.#connection.call("OpenBucket", request, signalOf(others));
-    return new Bucket(this.#connection, this.#cache, name, Boolean(opened.ordered));
+    if (history && !opened.history) {
+      throw new RingleaderError(`bucket ${name}: the server is of release 0.13, which has no history; upgrade it`);
+    }
+    return new Bucket(this.#connection, this.#cache, name, Boolean(opened.ordered), format);
+  }
+
+  transaction() {
+    return new Transaction(this.#connection, (bucket) => Bucket.placeOf(bucket, this.#connection));
   }
 
   /** @type {(...given: Parameters<Calls["lock"]>) => Promise<any>} */
@@ -50,7 +63,8 @@ class Client {
   }
 
   prometheusText() {
-    return prometheusText(this.cacheStatistics());
+    const reads = this.#cache?.reads ?? new Map();
+    return prometheusText(this.cacheStatistics()) + bucketReadsText(this.#connection.name, reads);
   }
 
   async close() {

@@ -1,5 +1,6 @@
 // The servers of one client, and the retries. client/README.md has the rules that all languages share.
-const { crypto, os, path, performance, util } = require("../builtins.js");
+const { crypto, performance, util } = require("../builtins.js");
+const { defaultName } = require("../cache/settings.js");
 const { Attempt } = require("./attempt.js");
 const { Channel } = require("./channel.js");
 const errors = require("./errors.js");
@@ -16,7 +17,7 @@ const REQUEST_BYTES_MAX = 5 << 20;
 const TIMEOUT_MAX_MS = 240_000;
 // A younger channel may still be in its handshake, which a slow server would never finish if each failure ended it.
 const REPLACE_AFTER_MS = 2000;
-const WRITES = new Set(["Put", "Delete", "Increment", "Touch", "Commit", "BatchWrite", "Keep", "Unlock"]);
+const WRITES = new Set(["Put", "Delete", "Increment", "Touch", "Update", "Commit", "BatchWrite", "Keep", "Unlock"]);
 
 /** @type {(method: string, cause: any) => Error} */
 function unknownOutcome(method, cause) {
@@ -45,7 +46,7 @@ class Connection {
       throw new ValidationError(`addresses must be gRPC addresses of the form host:port, not ${util.inspect(given)}`);
     }
     this.timeoutMs = milliseconds("timeoutMs", timeoutMs, 1, TIMEOUT_MAX_MS);
-    this.name = name || `${path.basename(process.argv[1] ?? "node")}@${os.hostname()}`;
+    this.name = name || defaultName();
     const folder = certificates || process.env.RING_CERTIFICATES;
     if (credentials && !folder) {
       throw new ValidationError("credentials are sent only over TLS; pass certificates too, or set RING_CERTIFICATES");
@@ -132,28 +133,30 @@ class Connection {
    * @param {object} request
    * @param {AbortSignal} [signal]
    */
-  async call(method, request, signal) {
+  async call(method, request, signal, timeoutMs = this.timeoutMs) {
     this.checkOpen();
     signal?.throwIfAborted();
-    return keepingAlive(this.retry(method, request, this.timeoutMs, ATTEMPT_MS, signal));
+    return keepingAlive(this.retry(method, request, timeoutMs, ATTEMPT_MS, signal));
   }
 
   /**
    * Repeats a request until it has a definite answer.
    * @param {string} method
-   * @param {object} request
+   * @param {Record<string, any>} request
    * @param {number} timeoutMs
    * @param {AbortSignal} [signal]
    */
   async retry(method, request, timeoutMs, silenceMs = ATTEMPT_MS, signal = undefined) {
     const id = WRITES.has(method) ? crypto.randomUUID() : undefined;
     const deadline = performance.now() + timeoutMs;
+    const continuesState = Boolean(request.pageToken) && !request.keysOnly;
     for (let attempt = 1, limitMs = timeoutMs; ; attempt++) {
       try {
         return await this.send(method, id ? { ...request, call: { id, attempt } } : request, {
           silenceMs,
           limitMs,
           signal,
+          continuesState,
         });
       } catch (caught) {
         let error = /** @type {Error} */ (caught);

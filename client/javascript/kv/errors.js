@@ -8,6 +8,31 @@ class ValidationError extends RingleaderError {
 }
 class ConditionFailedError extends RingleaderError {
   name = "ConditionFailedError";
+
+  /**
+   * @param {string} [message]
+   * @param {ErrorOptions & {bucket?: string, key?: string}} [options]
+   */
+  constructor(message, options) {
+    super(message, options);
+    this.bucket = options?.bucket;
+    this.key = options?.key;
+  }
+}
+class FenceLostError extends ConditionFailedError {
+  name = "FenceLostError";
+
+  /**
+   * @param {string} message
+   * @param {string} lock
+   */
+  constructor(message, lock) {
+    super(message);
+    this.lock = lock;
+  }
+}
+class PositionLostError extends RingleaderError {
+  name = "PositionLostError";
 }
 class LostError extends RingleaderError {
   name = "LostError";
@@ -28,8 +53,10 @@ class UnknownOutcomeError extends RingleaderError {
 module.exports = {
   AccessDeniedError,
   ConditionFailedError,
+  FenceLostError,
   LostError,
   NotFoundError,
+  PositionLostError,
   RingleaderError,
   UnavailableError,
   UnknownOutcomeError,

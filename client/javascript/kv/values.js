@@ -21,6 +21,13 @@ function optionsOf(options) {
   throw new TypeError(`The options must be an object, not ${util.inspect(options)}.`);
 }
 
+/** @param {import("./index").CallOptions} options */
+function signalOf(options) {
+  const { signal, ...others } = optionsOf(options);
+  refuseOthers(others);
+  return signal;
+}
+
 /** @type {(name: string, value: unknown, least?: number, most?: number) => number} */
 function milliseconds(name, value, least = 0, most = 1e15) {
   if (typeof value === "number" && value >= least && value <= most) return Math.ceil(value);
@@ -33,6 +40,19 @@ function milliseconds(name, value, least = 0, most = 1e15) {
  */
 function lifetimeOf(ttlMs) {
   return ttlMs === undefined || ttlMs === null ? undefined : milliseconds("ttlMs", ttlMs, 0.001);
+}
+
+/** @type {(limit: unknown, most: number) => number | undefined} */
+function limitOf(limit, most) {
+  if (limit === undefined || (typeof limit === "number" && Number.isInteger(limit) && limit >= 1 && limit <= most))
+    return limit;
+  throw new ValidationError(`limit must be an integer from 1 to ${most}, not ${util.inspect(limit)}`);
+}
+
+/** @param {number | bigint} by */
+function addendOf(by) {
+  if (typeof by === "bigint" ? by === BigInt.asIntN(64, by) : Number.isSafeInteger(by)) return by;
+  throw new TypeError("increment() adds an integer of up to 64 bits.");
 }
 
 /** @param {unknown} version */
@@ -63,9 +83,15 @@ function keysOf(keys) {
   return [...keys].map(keyOf);
 }
 
+/** @param {bigint | undefined} expiresAtMs */
+function expiryOf(expiresAtMs) {
+  return expiresAtMs ? new Date(Number(expiresAtMs)) : undefined;
+}
+
 /** @type {(message: any) => import("./index").Entry | undefined} */
-function entryOf({ found, value = Buffer.alloc(0), version = 0n }) {
-  return found ? { value, version } : undefined;
+function entryOf({ found, value = Buffer.alloc(0), version = 0n, expiresAtMs }) {
+  if (!found) return undefined;
+  return expiresAtMs ? { value, version, expiresAt: expiryOf(expiresAtMs) } : { value, version };
 }
 
 /** @type {(message: any) => [string, Buffer][]} */
@@ -74,14 +100,18 @@ function pairsOf({ entries = [] }) {
 }
 
 module.exports = {
+  addendOf,
   dataOf,
   entryOf,
+  expiryOf,
   keyOf,
   keysOf,
   lifetimeOf,
+  limitOf,
   milliseconds,
   optionsOf,
   pairsOf,
   refuseOthers,
+  signalOf,
   versionOf,
 };

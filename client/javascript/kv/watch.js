@@ -1,5 +1,7 @@
-// Watches. Each stream is folded into the newest state at once, so a slow program never has a backlog.
+// Watches. Each stream is folded into the newest state at once, so a slow program never has a backlog. A change feed
+// is a watch whose folder is a queue (feed.js).
 const { util } = require("../builtins.js");
+const { BYTES, readEntry } = require("./codec.js");
 const { UnavailableError } = require("./errors.js");
 const { entryOf, optionsOf, pairsOf, refuseOthers } = require("./values.js");
 const { keepingAlive, notify, sleep } = require("./waiting.js");
@@ -8,6 +10,7 @@ const { keepingAlive, notify, sleep } = require("./waiting.js");
  * @typedef {object} Folder
  * @property {(message: any) => boolean} apply Returns whether the state is complete after the message.
  * @property {() => {value: any} | undefined} take Returns the newest state, unless it equals the last one.
+ * @property {() => boolean} [isFull] No stream is open while it returns true.
  */
 
 /**
@@ -31,8 +34,13 @@ function wholeStates(convert) {
   };
 }
 
-/** @returns {Folder} */
-function prefixStates() {
+/**
+ * @param {import("./codec.js").Format} format
+ * @returns {Folder}
+ */
+function prefixStates(format) {
+  /** @type {Map<string, unknown>} The delivered state, as a codec has read it. */
+  const parsed = new Map();
   /** @type {Map<string, Buffer>} */
   const newest = new Map();
   /** @type {Map<string, Buffer> | undefined} */
@@ -58,7 +66,13 @@ function prefixStates() {
     },
     take() {
       if (!hasState || (delivered && changed.size === 0)) return undefined;
-      const value = { values: (delivered = new Map(newest)), changed };
+      delivered = new Map(newest);
+      for (const key of format === BYTES ? [] : changed) {
+        const bytes = newest.get(key);
+        if (bytes) parsed.set(key, format.read(key, bytes));
+        else parsed.delete(key);
+      }
+      const value = { values: format === BYTES ? delivered : new Map(parsed), changed };
       changed = new Set();
       return { value };
     },
@@ -88,6 +102,11 @@ class Follower {
     this.wake();
   }
 
+  /** Resolves after the next message, take or end. */
+  changed() {
+    return new Promise((resolve) => this.wakers.push(() => resolve(undefined)));
+  }
+
   wake() {
     for (const wake of this.wakers.splice(0)) wake();
   }
@@ -101,10 +120,11 @@ class Follower {
   async follow(connection, method, request, folder) {
     let failures = 0;
     const take = (/** @type {any} */ message) => {
-      if (!folder.apply(message)) return;
+      if (!folder.apply(message)) return false;
       failures = 0;
       this.#report(undefined);
       this.wake();
+      return folder.isFull?.();
     };
     connection.tasks.add(this);
     while (!this.error && (await sleep(connection.pauseMs(failures), this.signal))) {
@@ -114,6 +134,7 @@ class Follower {
         // The search for a first server is not an outage until all have failed.
         else if (!this.signal.aborted && (this.isCurrent || connection.pauseMs(failures))) this.#report(error);
       });
+      while (folder.isFull?.() && !this.signal.aborted) await this.changed();
     }
     connection.tasks.delete(this);
     this.isCurrent = false;
@@ -136,6 +157,8 @@ class Watch {
   #follower;
   #folder;
   #signal;
+  /** @type {unknown} The error of a codec. No later state may follow the one that it has cost. */
+  #unreadable;
 
   /**
    * @param {import("./connection.js").Connection} connection
@@ -166,15 +189,28 @@ class Watch {
     this.#follower.stop();
   }
 
+  #take() {
+    try {
+      const state = this.#folder.take();
+      if (state) this.#follower.wake();
+      return state;
+    } catch (error) {
+      this.#unreadable = error;
+      this.close();
+      throw error;
+    }
+  }
+
   /** @returns {Promise<IteratorResult<any, undefined>>} */
   async next() {
     const follower = this.#follower;
     while (!follower.signal.aborted) {
-      const state = this.#folder.take();
+      const state = this.#take();
       if (state) return { done: false, ...state };
       if (follower.error) throw follower.error;
-      await keepingAlive(new Promise((resolve) => follower.wakers.push(() => resolve(undefined))));
+      await keepingAlive(follower.changed());
     }
+    if (this.#unreadable) throw this.#unreadable;
     this.#signal?.throwIfAborted();
     return { done: true, value: undefined };
   }
@@ -193,7 +229,8 @@ class Watch {
   }
 }
 
-const keyStates = () => wholeStates(entryOf);
+/** @type {(key: string, format: import("./codec.js").Format) => Folder} */
+const keyStates = (key, format) => wholeStates((state) => readEntry(format, key, entryOf(state)));
 const holderStates = () => wholeStates(({ token, value }) => (token ? { token, value } : undefined));
 
 module.exports = { Watch, holderStates, keyStates, prefixStates };

@@ -9,6 +9,11 @@ const controllers = new Map();
 /** @type {Map<number, string[]>} */
 const reports = new Map();
 
+const RENAMED = new Map([
+  ["expiresAt", "expires_at"],
+  ["oldValue", "old_value"],
+]);
+
 /** @param {any} error */
 const kindOf = (error) => (error ? error.name.replace(/Error$/, "").replace("Abort", "Cancelled") : "current");
 /** @param {string} name */
@@ -17,11 +22,12 @@ const camel = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase(
 /** @type {(result: any) => any} */
 function plain(result) {
   if (Buffer.isBuffer(result) || typeof result === "bigint") return result.toString();
+  if (result instanceof Date) return result.getTime();
   if (Array.isArray(result)) return result.map(plain);
   if (result instanceof Set) return [...result].sort();
   if (typeof result !== "object" || result === null) return result ?? null;
-  const pairs = result instanceof Map ? [...result] : Object.entries(result);
-  return Object.fromEntries(pairs.map(([key, value]) => [key, plain(value)]));
+  if (result instanceof Map) return Object.fromEntries([...result].map(([key, value]) => [key, plain(value)]));
+  return Object.fromEntries(Object.entries(result).map(([name, value]) => [RENAMED.get(name) ?? name, plain(value)]));
 }
 
 /** @type {(bucket: import("ringleader").Bucket, command: any) => Promise<number>} */
@@ -34,22 +40,34 @@ async function measure(bucket, { key, count, writes_every: every = 0, keys = 1 }
   return ((performance.now() - began) / count) * 1000;
 }
 
-/** @type {(bucket: import("ringleader").Bucket, steps: any[][]) => import("ringleader").Transaction} */
-function transactionOf(bucket, steps) {
-  /** @type {any} */
-  const transaction = bucket.transaction();
-  for (const [step, first, second] of steps) {
-    transaction[camel(step)](
-      step === "if_held" ? objects.get(first) : first,
-      step === "if_version" ? BigInt(second) : second,
-    );
+/** @type {(owner: any, steps: any[][], namesBuckets: boolean) => Promise<void>} */
+function commit(owner, steps, namesBuckets) {
+  const transaction = owner.transaction();
+  for (const [step, ...given] of steps) {
+    if (namesBuckets || step === "if_held") given[0] = objects.get(given[0]);
+    if (step === "if_version") given.push(BigInt(given.pop()));
+    transaction[camel(step)](...given);
   }
-  return transaction;
+  return transaction.commit();
+}
+
+/** @type {(command: any) => (old: unknown) => string | undefined} */
+function changeOf({ append, remove, fail }) {
+  return (old) => {
+    if (fail) throw Object.assign(new Error("the function has failed"), { name: "FunctionError" });
+    return remove ? undefined : `${old ?? ""}${append}`;
+  };
+}
+
+/** @param {any} delivered The protocol's changes have no lifetime. */
+function withoutLifetimes(delivered) {
+  for (const change of delivered?.changes ?? []) delete change.expiresAt;
+  return delivered;
 }
 
 /** @type {(command: any, signal: AbortSignal) => Record<string, () => any>} */
 function callsOf(command, signal) {
-  const { id, on, name, key, value, prefix, ttl: ttlMs, term: termMs, credentials } = command;
+  const { id, on, name, key, value, prefix, ttl: ttlMs, term: termMs, credentials, after, limit, ordered, history } = command;
   const [target, ifVersion] = [objects.get(on), command.if_version && BigInt(command.if_version)];
   const note = (/** @type {unknown} */ error) => reports.get(id)?.push(kindOf(error));
   const held = (/** @type {import("ringleader").KeptKey} */ claim) => {
@@ -62,12 +80,20 @@ function callsOf(command, signal) {
         addresses: command.addresses,
         timeoutMs: command.timeout,
         cache: command.cache,
+        name,
         certificates: command.certificates,
         credentials: credentials && { accessKeyId: credentials[0], secretAccessKey: credentials[1] },
       }),
     cancel: () => controllers.get(on)?.abort(),
-    bucket: () => target.bucket(name, { ordered: command.ordered, mustExist: command.must_exist }),
+    bucket: () => target.bucket(name, { ordered, history, mustExist: command.must_exist, codec: command.codec && JSON }),
     get: () => target.get(key),
+    get_and_spoil: async () => {
+      (await target.get(key)).value.spoiled = true;
+      return target.get(key);
+    },
+    page: () => target.page(prefix, { after, limit, reverse: command.reverse }),
+    update: () => target.update(key, changeOf(command), { ttlMs }),
+    increment_counter: () => target.incrementCounter(key, command.by, { ttlMs }),
     put: () => target.put(key, value, { ttlMs, ifAbsent: command.if_absent, ifVersion, signal }),
     delete: () => target.delete(key, { ifVersion }),
     increment: () => target.increment(key, command.by, { ttlMs }),
@@ -81,11 +107,13 @@ function callsOf(command, signal) {
       return keys;
     },
     delete_prefix: () => target.deletePrefix(prefix),
-    commit: () => transactionOf(target, command.steps).commit(),
+    commit: () => commit(target, command.steps, false),
+    commit_across: () => commit(target, command.steps, true),
+    changes: () => target.changes(prefix, { after, limit, onStatus: note }),
     watch: () => target.watch(key, { onStatus: note }),
     watch_prefix: () => target.watchPrefix(prefix, { onStatus: note }),
     watch_lock: () => target.watchLock(name, { onStatus: note }),
-    next: async () => (await target.next()).value,
+    next: async () => withoutLifetimes((await target.next()).value),
     lock: async () => held(await target.lock(name, { value, termMs, waitMs: command.wait, signal })),
     keep: async () => held(await target.keep(key, value, { termMs, signal })),
     is_held: () => target.isHeld(),
@@ -106,11 +134,12 @@ async function serve(command) {
   reports.set(id, []);
   try {
     const result = await callsOf(command, controller.signal)[op]();
-    const isObject = /^(connect|bucket|lock|keep|watch.*)$/.test(op);
+    const isObject = /^(connect|bucket|lock|keep|changes|watch.*)$/.test(op);
     if (isObject) objects.set(id, result);
     console.log(JSON.stringify({ id, result: isObject ? "object" : plain(result) }));
   } catch (error) {
-    console.log(JSON.stringify({ id, error: kindOf(error), message: String(error) }));
+    const { bucket, key } = Object(error);
+    console.log(JSON.stringify({ id, error: kindOf(error), message: String(error), bucket, key }));
   }
 }
 

@@ -31,9 +31,9 @@ function tolerate(error) {
   if (error !== stopped.signal.reason && !EXPECTED.some((kind) => error instanceof kind)) throw error;
 }
 
-/** @type {(name: string, ordered?: boolean) => Promise<import("ringleader").Bucket>} */
-const open = async (name, ordered) => (await kv.bucket(name, { ordered }).catch(tolerate)) ?? open(name, ordered);
-const [hashed, ordered] = [await open("checked"), await open("ordered", true)];
+/** @type {(name: string, history?: boolean) => Promise<import("ringleader").Bucket>} */
+const open = async (name, history) => (await kv.bucket(name, { history }).catch(tolerate)) ?? open(name, history);
+const [checked, pairs, services] = [await open("checked"), await open("pairs"), await open("services", true)];
 
 /** @type {(write: Promise<unknown>, applied: string, refused: string, number?: number) => Promise<void>} */
 const recordWrite = (write, applied, refused, number) =>
@@ -43,21 +43,21 @@ const recordWrite = (write, applied, refused, number) =>
   );
 
 async function compareAndSet() {
-  const { value, version = 0n } = (await hashed.get("counter")) ?? {};
+  const { value, version = 0n } = (await checked.get("counter")) ?? {};
   const next = numberOf(value) + 1;
   record("t", next, before());
-  await recordWrite(hashed.put("counter", String(next), { ifVersion: version }), "+", "-", next);
+  await recordWrite(checked.put("counter", String(next), { ifVersion: version }), "+", "-", next);
 }
 
 async function increment() {
   record("i", 0, before());
-  await recordWrite(ordered.increment("sum"), "I", "j");
+  await recordWrite(pairs.increment("sum"), "I", "j");
 }
 
 async function writePair() {
-  const { value, version = 0n } = (await ordered.get("pair/a")) ?? {};
+  const { value, version = 0n } = (await pairs.get("pair/a")) ?? {};
   const next = String(numberOf(value) + 1);
-  await ordered.transaction().ifVersion("pair/a", version).put("pair/a", next).put("pair/z", next).commit();
+  await pairs.transaction().ifVersion("pair/a", version).put("pair/a", next).put("pair/z", next).commit();
   record("P", Number(next));
 }
 
@@ -69,9 +69,9 @@ function recordPair(kind, values, at) {
 
 async function readPair() {
   let began = before();
-  recordPair("e", await ordered.entries("pair/"), began);
+  recordPair("e", await pairs.entries("pair/"), began);
   began = before();
-  record("e", numberOf((await ordered.get("pair/z"))?.value), began);
+  record("e", numberOf((await pairs.get("pair/z"))?.value), began);
 }
 
 /** Writes once more after a loss, as a holder does that was paused before its write. */
@@ -91,7 +91,7 @@ async function hold() {
     isHeld = lock.isHeld();
     if (isHeld) record("h", lock.token, at);
     if (isHeld && Math.random() >= 0.05) continue;
-    const commit = hashed.transaction().ifHeld(lock).put("fenced", String(lock.token)).commit();
+    const commit = checked.transaction().ifHeld(lock).put("fenced", String(lock.token)).commit();
     writes.push(commit.then(() => record("f", lock.token, at), tolerate));
   }
   await lock.release().catch((error) => (error instanceof LostError ? record("l", 0) : tolerate(error)));
@@ -100,14 +100,28 @@ async function hold() {
 
 /** @type {(kind: string, pauseMs: number) => Promise<void>} */
 async function watchCounter(kind, pauseMs) {
-  for await (const state of hashed.watch("counter")) {
+  for await (const state of checked.watch("counter")) {
     record(kind, numberOf(state?.value));
     await sleep(pauseMs);
   }
 }
 
 async function watchPair() {
-  for await (const { values } of ordered.watchPrefix("pair/")) recordPair("p", values);
+  for await (const { values } of pairs.watchPrefix("pair/")) recordPair("p", values);
+}
+
+async function updateSum() {
+  writeSync(1, `services began ${id}\n`);
+  const sum = await services.update("sum", (old) => String(numberOf(old) + 1));
+  writeSync(1, `services updated ${id} ${sum}\n`);
+}
+
+async function followSum() {
+  for await (const { changes } of services.changes("")) {
+    for (const { key, value, oldValue } of changes) {
+      if (key === "sum") writeSync(1, `services change ${id} ${oldValue ?? "-"} ${value}\n`);
+    }
+  }
 }
 
 /** @type {(step: () => Promise<void>, pauseMaxMs: number) => Promise<void>} */
@@ -118,7 +132,7 @@ async function repeat(step, pauseMaxMs) {
   }
 }
 
-void Promise.all([watchCounter("k", 300), watchCounter("q", 0), watchPair()]);
+void Promise.all([watchCounter("k", 300), watchCounter("q", 0), watchPair(), followSum()]);
 process.stdin.on("end", () => stopped.abort()).resume();
 await Promise.all([
   repeat(compareAndSet, 2000),
@@ -126,5 +140,6 @@ await Promise.all([
   repeat(writePair, 4000),
   repeat(readPair, 200),
   repeat(hold, 200),
+  repeat(updateSum, 800),
 ]);
 writeSync(1, `idle ${id} ${kv.cacheStatistics().hits}\n`);
