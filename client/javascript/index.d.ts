@@ -26,6 +26,11 @@ export interface Ringleader {
   pid: number;
   /** Ends the process and deletes its temporary data. It may be called again. */
   stop(): Promise<void>;
+  /**
+   * Replaces the process and its temporary data with a new one on the same ports, which has only `tables` and `seed`.
+   * Clients keep working, but a bucket must be opened again.
+   */
+  reset(): Promise<void>;
 }
 
 /** Starts a process on free ports, and resolves when its tables exist. It ends with the caller at the latest. */

@@ -5,6 +5,7 @@ const errors = require("./kv/errors.js");
 const { programPath } = require("./program.js");
 
 const ERROR_LENGTH_MAX = 8192;
+const FREE_PORT = "127.0.0.1:0";
 
 /** @param {import("./index").Options} options */
 function wordsOf({ tables = [], parameters = {}, seed = {}, args = [], ...others }) {
@@ -40,12 +41,15 @@ function addressesOf({ DynamoDB: endpoint, Redis: redisUrl = "", Console: consol
   return { endpoint, redisUrl, consoleUrl, grpcAddress, clientConfig, env };
 }
 
-/** @type {typeof import("./index").start} */
-async function start(options = {}) {
+/**
+ * @param {string[]} words
+ * @param {Record<string, string>} listeners The variables that choose its ports.
+ */
+async function launch(words, listeners) {
   // A variable such as RING_DATA must not direct a test to real data.
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("RING_"));
-  const env = { ...Object.fromEntries(inherited), RING_DYNAMODB_LISTEN: "127.0.0.1:0" };
-  const child = childProcess.spawn(programPath("ringleader"), wordsOf(options), { env });
+  const env = { ...Object.fromEntries(inherited), ...listeners };
+  const child = childProcess.spawn(programPath("ringleader"), words, { env });
   const ended = new Promise((resolve) => child.on("close", (code, signal) => resolve(signal ?? `exit code ${code}`)));
   let errors = "";
   child.stderr.setEncoding("utf8").on("data", (text) => {
@@ -70,7 +74,30 @@ async function start(options = {}) {
     if (child.kill()) for (const handle of handles) handle.ref();
     await ended;
   };
-  return { ...addressesOf(printed), pid: Number(child.pid), stop };
+  return { printed, pid: Number(child.pid), stop };
+}
+
+/** @type {typeof import("./index").start} */
+async function start(options = {}) {
+  const words = wordsOf(options);
+  let running = await launch(words, { RING_DYNAMODB_LISTEN: FREE_PORT });
+  const addresses = addressesOf(running.printed);
+  const hostOf = (/** @type {string} */ url) => url.replace(/^\w+:\/\//, "");
+  const listeners = {
+    RING_DYNAMODB_LISTEN: hostOf(addresses.endpoint),
+    RING_REDIS_LISTEN: hostOf(addresses.redisUrl) || FREE_PORT,
+    RING_LISTEN: addresses.grpcAddress,
+    RING_ADMIN_LISTEN: FREE_PORT,
+    RING_NODE_LISTEN: FREE_PORT,
+    RING_NODE_ADMIN_LISTEN: FREE_PORT,
+  };
+  const reset = async () => {
+    await running.stop();
+    running = await launch(words, listeners);
+    ringleader.pid = running.pid;
+  };
+  const ringleader = { ...addresses, pid: running.pid, stop: () => running.stop(), reset };
+  return ringleader;
 }
 
 const { AccessDeniedError, ConditionFailedError, FenceLostError, LostError, NotFoundError } = errors;

@@ -178,7 +178,7 @@ class Bucket {
     await this.#write("Delete", fields, others);
   }
 
-  /** @type {Calls["update"]} */
+  /** @type {(key: string, change: (old: any) => unknown, options?: import("./index").WriteOptions) => Promise<any>} */
   async update(key, change, options = {}) {
     const { ttlMs, ...others } = optionsOf(options);
     if (typeof change !== "function") throw new TypeError("update() takes a function from the old value to the new one.");

@@ -10,9 +10,11 @@ from python_client import HERE
 
 from cluster import BIN, ROOT
 from one_process import OneProcess
+from suite import install_packages
 from toolchains import run
 
 PACKAGE = Path(ROOT, "client/javascript")
+TOOLS = Path(ROOT, "tests/packages/npm_project")
 
 
 class PackageTest(unittest.TestCase):
@@ -25,9 +27,38 @@ class PackageTest(unittest.TestCase):
         self.assertTrue(run(PACKAGE / "kv/generate-schema") == (PACKAGE / "kv/schema.js").read_text(),
                         "run kv/generate-schema in client/javascript")
 
+    def run_tests(self, name: str) -> None:
+        self.assertRegex(run("node", "--test-reporter=tap", HERE / "javascript" / name, **self.variables),
+                         r"# pass [1-9]")
+
+    def project_with(self, name: str) -> Path:
+        """Returns a folder with a file of javascript/, a copy of the package, TypeScript and Vitest."""
+        install_packages(str(TOOLS))
+        scratch = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (scratch / "node_modules").symlink_to(TOOLS / "node_modules")
+        shutil.copytree(PACKAGE, scratch / "project/node_modules/ringleader")
+        shutil.copy(HERE / "javascript" / name, scratch / "project")
+        return scratch / "project"
+
     def test_the_calls_of_javascript(self):
-        self.assertRegex(run("node", "--test-reporter=tap", HERE / "javascript/calls_test.mjs",
-                             **self.variables), r"# pass [1-9]")
+        self.run_tests("calls_test.mjs")
+
+    def test_codecs_updates_and_names(self):
+        self.run_tests("services_test.mjs")
+
+    def test_the_answers_that_a_healthy_server_seldom_gives(self):
+        self.run_tests("scripted_test.mjs")
+
+    def test_the_declarations_follow_the_type_of_a_codec(self):
+        printed = run(TOOLS / "node_modules/.bin/tsc", "--noEmit", "--strict", "--types", "node", "--module",
+                      "nodenext", "--lib", "es2023", "--skipLibCheck", "generics.mts",
+                      folder=self.project_with("generics.mts"))
+        self.assertEqual(printed, "")
+
+    def test_vitest_resets_between_tests(self):
+        printed = run(TOOLS / "node_modules/.bin/vitest", "run", "--testTimeout=0", "--hookTimeout=0",
+                      folder=self.project_with("reset.test.mjs"), RINGLEADER_BIN=BIN, NO_COLOR="1")
+        self.assertIn("3 passed", printed)
 
     def test_the_examples_run_from_a_built_file_and_from_a_git_url(self):
         scratch = Path(self.enterContext(tempfile.TemporaryDirectory()))
