@@ -4,6 +4,15 @@ A driver reads one JSON command on each line, and runs all commands concurrently
 id of the command that made its object in `on`, and its arguments. The answer has the id, and a `result` or an `error`,
 which is the name of Python's exception without "Error". `cancel` ends the command `on`. Times are in milliseconds,
 values are text, and versions and tokens are decimal text. The driver's program ends with its input.
+
+An error also has `bucket` and `key` if the package reports them. A value has `expires_at` only if it has a lifetime. In
+a bucket with `codec: "json"`, values are JSON values. These commands differ from the package's calls:
+
+    increment_counter {key, by, ttl}            gives {value, expires_at}
+    update {key, ttl, append | remove | fail}   appends text, deletes, or fails with the error "Function"
+    commit {steps}                              takes steps such as ["put", key, value] and ["if_held", the lock's id]
+    commit_across {steps}                       does so on a client, with a bucket's id before each key
+    get_and_spoil {key}                         gets an object, sets its member "spoiled", and gets it again
 """
 
 import functools
@@ -35,9 +44,9 @@ def command_of(language: str) -> list[Any]:
 
 
 class Failure(Exception):
-    def __init__(self, kind: str, message: str) -> None:
+    def __init__(self, kind: str, message: str, bucket: str | None, key: str | None) -> None:
         super().__init__(f"{kind}: {message}")
-        self.kind = kind
+        self.kind, self.bucket, self.key = kind, bucket, key
 
 
 class Remote:
@@ -64,6 +73,7 @@ class Driver:
                                              stdout=subprocess.PIPE,
                                              env={**os.environ, "RINGLEADER_BIN": BIN, **environment})
         self._numbers = itertools.count(1)
+        self._writing = threading.Lock()
         self._open: dict[int, Remote] = {}
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
@@ -72,7 +82,7 @@ class Driver:
         for answer in map(json.loads, self.process.stdout):
             future = self._open.pop(answer["id"]).answer
             if "error" in answer:
-                future.set_exception(Failure(answer["error"], answer["message"]))
+                future.set_exception(Failure(answer["error"], answer["message"], answer.get("bucket"), answer.get("key")))
             else:
                 future.set_result(answer.get("result"))
         for remote in list(self._open.values()):
@@ -81,7 +91,8 @@ class Driver:
     def begin(self, op: str, **arguments: Any) -> Remote:
         number = next(self._numbers)
         remote = self._open[number] = Remote(self, number)
-        print(json.dumps({"id": number, "op": op, **arguments}), file=self.process.stdin, flush=True)
+        with self._writing:
+            print(json.dumps({"id": number, "op": op, **arguments}), file=self.process.stdin, flush=True)
         return remote
 
     def connect(self, *addresses: str, timeout: int = WAIT_S * 1000, **options: Any) -> Remote:

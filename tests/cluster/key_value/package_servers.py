@@ -198,7 +198,7 @@ class Caching(ServedScenario):
     def test_what_cannot_be_cached_is_read_from_a_server(self) -> None:
         client, bucket = self.cached()
         await_hit(client, lambda: bucket.get(key="k"), None)
-        hashed, large = client.bucket(name=f"{self.name}.hashed"), {f"large/{number}": LARGE for number in range(4)}
+        hashed, large = client.bucket(name=f"{self.name}.hashed"), {f"large/{number}": LARGE for number in range(9)}
         hashed.put(key="k", value="v")
         await_hit(client, lambda: value_of(hashed.get(key="k")), "v")
         bucket.batch_write(puts=large)

@@ -22,10 +22,11 @@ OFFER = kv.LockResponse(place=kv.Place(waiter=5, ticket=9), offer=kv.Holding(loc
 class Scripted(grpc.GenericRpcHandler):
     """Answers each call with the next entry of its method's script, and then repeats the last one.
 
-    An entry is a status, SILENCE, a response, a function that returns one, or a sequence of those for a stream.
+    An entry is a status, SILENCE, a response, a function that returns one, or a sequence of those for a stream. In
+    place of a script, a function may make the entry from each request.
     """
 
-    def __init__(self, streams_max: int = 1 << 20, identity: bytes = b"", **scripts: list[Any]) -> None:
+    def __init__(self, streams_max: int = 1 << 20, identity: bytes = b"", **scripts: Any) -> None:
         self.scripts = {"OpenBucket": [kv.OpenBucketResponse()], **scripts}
         self.calls: list[tuple[str, Any, str]] = []
         self._server = grpc.server(ThreadPoolExecutor(32), [self],
@@ -53,7 +54,7 @@ class Scripted(grpc.GenericRpcHandler):
         def answer(request: Any, context: Any) -> Iterator[bytes]:
             self.calls.append((method, request, context.peer()))
             script, ended = self.scripts.get(method, [kv.Done()]), threading.Event()
-            entry = script.pop(0) if len(script) > 1 else script[0]
+            entry = script(request) if callable(script) else script.pop(0) if len(script) > 1 else script[0]
             context.add_callback(ended.set)
             for step in entry if hasattr(entry, "__next__") or isinstance(entry, list) else [entry]:
                 if isinstance(step, Code):

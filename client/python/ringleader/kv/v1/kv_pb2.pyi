@@ -64,29 +64,71 @@ class CallsResponse(_message.Message):
     results: _containers.RepeatedCompositeFieldContainer[CallResult]
     def __init__(self, results: _Optional[_Iterable[_Union[CallResult, _Mapping]]] = ...) -> None: ...
 
+class Change(_message.Message):
+    __slots__ = ["expired", "expires_at_ms", "key", "old_value", "value"]
+    EXPIRED_FIELD_NUMBER: _ClassVar[int]
+    EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    OLD_VALUE_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    expired: bool
+    expires_at_ms: int
+    key: str
+    old_value: bytes
+    value: bytes
+    def __init__(self, key: _Optional[str] = ..., value: _Optional[bytes] = ..., old_value: _Optional[bytes] = ..., expired: bool = ..., expires_at_ms: _Optional[int] = ...) -> None: ...
+
+class ChangesRequest(_message.Message):
+    __slots__ = ["after", "bucket", "heartbeats", "limit", "prefix"]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    HEARTBEATS_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    after: str
+    bucket: str
+    heartbeats: bool
+    limit: int
+    prefix: str
+    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., after: _Optional[str] = ..., limit: _Optional[int] = ..., heartbeats: bool = ...) -> None: ...
+
+class ChangesResponse(_message.Message):
+    __slots__ = ["changes", "position", "renews_position"]
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    POSITION_FIELD_NUMBER: _ClassVar[int]
+    RENEWS_POSITION_FIELD_NUMBER: _ClassVar[int]
+    changes: _containers.RepeatedCompositeFieldContainer[Change]
+    position: str
+    renews_position: bool
+    def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., position: _Optional[str] = ..., renews_position: bool = ...) -> None: ...
+
 class CommitRequest(_message.Message):
-    __slots__ = ["bucket", "call", "conditions", "locks", "writes"]
+    __slots__ = ["bucket", "call", "conditions", "locks", "reports_failure", "writes"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     CALL_FIELD_NUMBER: _ClassVar[int]
     CONDITIONS_FIELD_NUMBER: _ClassVar[int]
     LOCKS_FIELD_NUMBER: _ClassVar[int]
+    REPORTS_FAILURE_FIELD_NUMBER: _ClassVar[int]
     WRITES_FIELD_NUMBER: _ClassVar[int]
     bucket: str
     call: Call
     conditions: _containers.RepeatedCompositeFieldContainer[Condition]
     locks: _containers.RepeatedCompositeFieldContainer[Holding]
+    reports_failure: bool
     writes: _containers.RepeatedCompositeFieldContainer[Write]
-    def __init__(self, bucket: _Optional[str] = ..., conditions: _Optional[_Iterable[_Union[Condition, _Mapping]]] = ..., writes: _Optional[_Iterable[_Union[Write, _Mapping]]] = ..., locks: _Optional[_Iterable[_Union[Holding, _Mapping]]] = ..., call: _Optional[_Union[Call, _Mapping]] = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., conditions: _Optional[_Iterable[_Union[Condition, _Mapping]]] = ..., writes: _Optional[_Iterable[_Union[Write, _Mapping]]] = ..., locks: _Optional[_Iterable[_Union[Holding, _Mapping]]] = ..., reports_failure: bool = ..., call: _Optional[_Union[Call, _Mapping]] = ...) -> None: ...
 
 class Condition(_message.Message):
-    __slots__ = ["exists", "key", "version"]
+    __slots__ = ["bucket", "exists", "key", "version"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
     EXISTS_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
     exists: bool
     key: str
     version: int
-    def __init__(self, key: _Optional[str] = ..., version: _Optional[int] = ..., exists: bool = ...) -> None: ...
+    def __init__(self, key: _Optional[str] = ..., version: _Optional[int] = ..., exists: bool = ..., bucket: _Optional[str] = ...) -> None: ...
 
 class DeletePrefixRequest(_message.Message):
     __slots__ = ["bucket", "prefix"]
@@ -117,16 +159,34 @@ class DeleteRequest(_message.Message):
     def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., if_version: _Optional[int] = ..., if_owner: _Optional[int] = ..., call: _Optional[_Union[Call, _Mapping]] = ...) -> None: ...
 
 class Done(_message.Message):
-    __slots__ = []
-    def __init__(self) -> None: ...
+    __slots__ = ["failure"]
+    FAILURE_FIELD_NUMBER: _ClassVar[int]
+    failure: Failure
+    def __init__(self, failure: _Optional[_Union[Failure, _Mapping]] = ...) -> None: ...
 
 class Entry(_message.Message):
-    __slots__ = ["key", "value"]
+    __slots__ = ["expires_at_ms", "key", "value", "version"]
+    EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    expires_at_ms: int
     key: str
     value: bytes
-    def __init__(self, key: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
+    version: int
+    def __init__(self, key: _Optional[str] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., expires_at_ms: _Optional[int] = ...) -> None: ...
+
+class Failure(_message.Message):
+    __slots__ = ["bucket", "key", "lost_lock", "message"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    LOST_LOCK_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    key: str
+    lost_lock: LockName
+    message: str
+    def __init__(self, message: _Optional[str] = ..., bucket: _Optional[str] = ..., key: _Optional[str] = ..., lost_lock: _Optional[_Union[LockName, _Mapping]] = ...) -> None: ...
 
 class GetRequest(_message.Message):
     __slots__ = ["bucket", "key"]
@@ -167,10 +227,12 @@ class IncrementRequest(_message.Message):
     def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., by: _Optional[int] = ..., ttl_ms: _Optional[int] = ..., call: _Optional[_Union[Call, _Mapping]] = ...) -> None: ...
 
 class IncrementResponse(_message.Message):
-    __slots__ = ["value"]
+    __slots__ = ["expires_at_ms", "value"]
+    EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
+    expires_at_ms: int
     value: int
-    def __init__(self, value: _Optional[int] = ...) -> None: ...
+    def __init__(self, value: _Optional[int] = ..., expires_at_ms: _Optional[int] = ...) -> None: ...
 
 class KeepRequest(_message.Message):
     __slots__ = ["bucket", "call", "is_renewal", "key", "owner", "term_ms", "value"]
@@ -247,20 +309,46 @@ class LockResponse(_message.Message):
     def __init__(self, place: _Optional[_Union[Place, _Mapping]] = ..., waiting: _Optional[str] = ..., offer: _Optional[_Union[Holding, _Mapping]] = ..., token: _Optional[int] = ...) -> None: ...
 
 class OpenBucketRequest(_message.Message):
-    __slots__ = ["bucket", "must_exist", "ordered"]
+    __slots__ = ["bucket", "history", "must_exist", "ordered"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
+    HISTORY_FIELD_NUMBER: _ClassVar[int]
     MUST_EXIST_FIELD_NUMBER: _ClassVar[int]
     ORDERED_FIELD_NUMBER: _ClassVar[int]
     bucket: str
+    history: bool
     must_exist: bool
     ordered: bool
-    def __init__(self, bucket: _Optional[str] = ..., ordered: bool = ..., must_exist: bool = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., ordered: bool = ..., must_exist: bool = ..., history: bool = ...) -> None: ...
 
 class OpenBucketResponse(_message.Message):
-    __slots__ = ["ordered"]
+    __slots__ = ["history", "ordered"]
+    HISTORY_FIELD_NUMBER: _ClassVar[int]
     ORDERED_FIELD_NUMBER: _ClassVar[int]
+    history: bool
     ordered: bool
-    def __init__(self, ordered: bool = ...) -> None: ...
+    def __init__(self, ordered: bool = ..., history: bool = ...) -> None: ...
+
+class PageRequest(_message.Message):
+    __slots__ = ["after", "bucket", "limit", "prefix", "reverse"]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    REVERSE_FIELD_NUMBER: _ClassVar[int]
+    after: str
+    bucket: str
+    limit: int
+    prefix: str
+    reverse: bool
+    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., after: _Optional[str] = ..., limit: _Optional[int] = ..., reverse: bool = ...) -> None: ...
+
+class PageResponse(_message.Message):
+    __slots__ = ["entries", "next"]
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    NEXT_FIELD_NUMBER: _ClassVar[int]
+    entries: _containers.RepeatedCompositeFieldContainer[Entry]
+    next: str
+    def __init__(self, entries: _Optional[_Iterable[_Union[Entry, _Mapping]]] = ..., next: _Optional[str] = ...) -> None: ...
 
 class Place(_message.Message):
     __slots__ = ["ticket", "waiter"]
@@ -328,15 +416,49 @@ class UnlockRequest(_message.Message):
     remove: bool
     def __init__(self, holding: _Optional[_Union[Holding, _Mapping]] = ..., remove: bool = ..., call: _Optional[_Union[Call, _Mapping]] = ...) -> None: ...
 
+class UpdateRequest(_message.Message):
+    __slots__ = ["bucket", "call", "give_up", "if_version", "key", "remove", "ticket", "ttl_ms", "value"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    CALL_FIELD_NUMBER: _ClassVar[int]
+    GIVE_UP_FIELD_NUMBER: _ClassVar[int]
+    IF_VERSION_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    REMOVE_FIELD_NUMBER: _ClassVar[int]
+    TICKET_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    call: Call
+    give_up: bool
+    if_version: int
+    key: str
+    remove: bool
+    ticket: bytes
+    ttl_ms: int
+    value: bytes
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., if_version: _Optional[int] = ..., value: _Optional[bytes] = ..., remove: bool = ..., give_up: bool = ..., ttl_ms: _Optional[int] = ..., ticket: _Optional[bytes] = ..., call: _Optional[_Union[Call, _Mapping]] = ...) -> None: ...
+
+class UpdateResponse(_message.Message):
+    __slots__ = ["applied", "current", "ticket"]
+    APPLIED_FIELD_NUMBER: _ClassVar[int]
+    CURRENT_FIELD_NUMBER: _ClassVar[int]
+    TICKET_FIELD_NUMBER: _ClassVar[int]
+    applied: bool
+    current: Value
+    ticket: bytes
+    def __init__(self, applied: bool = ..., current: _Optional[_Union[Value, _Mapping]] = ..., ticket: _Optional[bytes] = ...) -> None: ...
+
 class Value(_message.Message):
-    __slots__ = ["found", "value", "version"]
+    __slots__ = ["expires_at_ms", "found", "value", "version"]
+    EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
     FOUND_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
+    expires_at_ms: int
     found: bool
     value: bytes
     version: int
-    def __init__(self, found: bool = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ...) -> None: ...
+    def __init__(self, found: bool = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., expires_at_ms: _Optional[int] = ...) -> None: ...
 
 class WatchLockRequest(_message.Message):
     __slots__ = ["heartbeats", "lock"]
@@ -391,13 +513,17 @@ class WatchResponse(_message.Message):
     def __init__(self, state: _Optional[_Union[Value, _Mapping]] = ...) -> None: ...
 
 class Write(_message.Message):
-    __slots__ = ["key", "remove", "ttl_ms", "value"]
+    __slots__ = ["bucket", "increment", "key", "remove", "ttl_ms", "value"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    INCREMENT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     REMOVE_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    increment: int
     key: str
     remove: bool
     ttl_ms: int
     value: bytes
-    def __init__(self, key: _Optional[str] = ..., value: _Optional[bytes] = ..., ttl_ms: _Optional[int] = ..., remove: bool = ...) -> None: ...
+    def __init__(self, key: _Optional[str] = ..., value: _Optional[bytes] = ..., ttl_ms: _Optional[int] = ..., remove: bool = ..., increment: _Optional[int] = ..., bucket: _Optional[str] = ...) -> None: ...
