@@ -27,8 +27,8 @@ WORKER_TESTS = """
 import boto3, pytest
 
 @pytest.mark.parametrize("number", range(4))
-def test_own_table(ringleader, number):
-    table = boto3.resource("dynamodb", **ringleader.client_config).Table("orders-dev")
+def test_own_table(ringleader_server, number):
+    table = boto3.resource("dynamodb", **ringleader_server.client_config).Table("orders-dev")
     table.put_item(Item={"id": "mine"}, ConditionExpression="attribute_not_exists(id)")
     assert table.scan(ConsistentRead=True)["Count"] == 2
 

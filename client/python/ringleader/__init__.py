@@ -15,18 +15,21 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from .caching import Cache, Statistics, cache
+from .kv.changes import Change, ChangeBatch
+from .kv.codecs import Codec
 from .kv.credentials import Credentials, CredentialsSource
-from .kv.errors import (AccessDeniedError, ConditionFailedError, Error, LostError, NotFoundError, UnavailableError,
-                        UnknownOutcomeError, ValidationError)
-from .kv.values import Duration, Holder, PrefixState, Value
+from .kv.errors import (AccessDeniedError, CodecError, ConditionFailedError, Error, FenceLostError, LostError,
+                        NotFoundError, PositionLostError, UnavailableError, UnknownOutcomeError, ValidationError)
+from .kv.values import Count, Duration, Entry, Holder, Page, PrefixState, Value
 from .program import StartError, program_path
 
 if TYPE_CHECKING:
     from . import aio as aio  # noqa: F401
     from .kv.client import Client
 
-__all__ = ["AccessDeniedError", "Cache", "ConditionFailedError", "Credentials", "Error", "Holder", "LostError",
-           "NotFoundError", "PrefixState", "Ringleader", "StartError", "Statistics", "UnavailableError",
+__all__ = ["AccessDeniedError", "Cache", "Change", "ChangeBatch", "Codec", "CodecError", "ConditionFailedError",
+           "Count", "Credentials", "Entry", "Error", "FenceLostError", "Holder", "LostError", "NotFoundError", "Page",
+           "PositionLostError", "PrefixState", "Ringleader", "StartError", "Statistics", "UnavailableError",
            "UnknownOutcomeError", "ValidationError", "Value", "cache", "connect", "start"]
 
 # Stubs that an application generates from our other .proto files belong to this package too.
@@ -50,7 +53,8 @@ def connect(addresses: str | Sequence[str] | None = None, *, timeout: Duration =
     """Returns a client for buckets, watches and locks. It connects at its first call, and needs `ringleader[kv]`.
 
     `addresses` are the gRPC addresses of coordinators or gateways; the default is RING_COORDINATORS, and then
-    127.0.0.1:7000. `timeout` limits each call with all its attempts. `name` is shown by `ringctl locks`.
+    127.0.0.1:7000. `timeout` limits each call with all its attempts. `name` is shown by `ringctl` and in
+    the metrics; the default is RINGLEADER_CLIENT_NAME, and then PROGRAM@HOST.
 
     A secured cluster needs the folder `certificates`, whose default is RING_CERTIFICATES. `credentials` default to
     those of AWS_ACCESS_KEY_ID, and then to those of the AWS profile.

@@ -13,23 +13,28 @@ import contextlib
 import functools
 import inspect
 import os
-from collections.abc import AsyncIterator, Callable, Generator, Iterable, Sequence
-from typing import Any, Generic, TypeVar
+from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable, Mapping, Sequence
+from typing import Any, Generic, TypeVar, overload
 
-from .kv import operations
+from .kv import operations, transactions, updates
+from .kv.changes import ChangeBatch
+from .kv.codecs import Codec, Coding
 from .kv.connection import Connection
 from .kv.credentials import CredentialsSource
 from .kv.errors import LostError
+from .kv.feeds import FeedFollower
 from .kv.holding import ClaimBase, KeyClaim, LockBase, LockClaim, OnLost
 from .kv.native import call_on
 from .kv.retries import GRACE_S, awaitable, run_async
 from .kv.tasks import stop_tasks
-from .kv.values import Data, Duration, Holder, PrefixState, Value, wait_seconds
+from .kv.values import Data, Duration, Holder, Page, PrefixState, Value, wait_seconds
 from .kv.watching import OnStatus, PrefixFollower, WatchBase, follow_key, follow_lock
 
-__all__ = ["Bucket", "Client", "KeptKey", "Lock", "Transaction", "Watch", "connect"]
+__all__ = ["Bucket", "BucketOf", "Client", "ClientTransaction", "KeptKey", "Lock", "Transaction", "Watch", "connect"]
 
 T = TypeVar("T")
+V = TypeVar("V")
+W = TypeVar("W")
 Held = TypeVar("Held", bound="_Held")
 _callbacks: "set[asyncio.Future[Any]]" = set()  # The loop holds only weak references.
 
@@ -50,7 +55,7 @@ class Watch(WatchBase[T]):
         states: list[T] = []
         is_ready = functools.partial(self._poll, states, StopAsyncIteration)
         if not await self._follower.bell.wait_async(is_ready, wait_seconds(timeout)):
-            raise TimeoutError("the watch has no new state")
+            raise TimeoutError("nothing new has arrived within the timeout")
         return states[0]
 
     async def __anext__(self) -> T:
@@ -118,67 +123,103 @@ class Acquisition(Generic[Held]):
         await self._held.__aexit__(kind, error, traceback)
 
 
-class Transaction(operations.TransactionBase):
-    commit = awaitable(operations.commit)
+class Transaction(transactions.BucketTransactionBase[W]):
+    commit = awaitable(transactions.commit)
 
 
-class Bucket(operations.BucketBase):
-    put = awaitable(operations.put)
+class ClientTransaction(transactions.ClientTransactionBase):
+    commit = awaitable(transactions.commit)
+
+
+class Bucket(operations.BucketBase[V, W]):
     delete = awaitable(operations.delete)
     increment = awaitable(operations.increment)
     touch = awaitable(operations.touch)
-    batch_write = awaitable(operations.batch_write)
     delete_prefix = awaitable(operations.delete_prefix)
 
-    async def get(self, key: str) -> Value | None:
-        """Returns the value and its version, or None if the key is missing."""
+    async def get(self, key: str) -> Value[V] | None:
         if cache := self._cache:
             if cache.owes_turn:
                 await self._give_turn()
-            if kept := cache.find("Get", self.name, key):
-                return kept.copy()
-        return await run_async(operations.fetch(self, key))
+            if kept := cache.find("Get", self._reads, key):
+                return kept.copy() if self._is_raw else self._coding.decode_found(key, kept.copy())
+        return self._coding.decode_found(key, await run_async(operations.fetch(self, key)))
 
-    async def batch_get(self, keys: Iterable[str]) -> list[Value | None]:
-        """Returns the values of up to 100 keys, in their order."""
+    async def put(self, key: str, value: W, *, ttl: Duration | None = None, if_absent: bool = False,
+                  if_version: int | None = None) -> None:
+        await run_async(operations.put(self, key, value, ttl, if_absent, if_version))
+
+    async def update(self, key: str, function: Callable[[V | None], W | None | Awaitable[W | None]],
+                     ttl: Duration | None = None) -> V | None:
+        """The function may be a coroutine function."""
+        return await run_async(updates.update(self, key, function, ttl))
+
+    async def batch_get(self, keys: Iterable[str]) -> list[Value[V] | None]:
         await self._give_turn()
         return await run_async(operations.batch_get(self, keys))
 
-    async def entries(self, prefix: str = "") -> dict[str, bytes]:
-        """Returns the keys of a prefix with their values."""
+    async def batch_write(self, puts: Mapping[str, W] | None = None, deletes: Iterable[str] = (), *,
+                          ttl: Duration | None = None) -> None:
+        await run_async(operations.batch_write(self, puts, deletes, ttl))
+
+    async def entries(self, prefix: str = "") -> dict[str, V]:
         await self._give_turn()
         return await run_async(operations.entries(self, prefix))
+
+    async def page(self, prefix: str = "", after: str | None = None, limit: int = 50, reverse: bool = False) -> Page[V]:
+        return await run_async(operations.page(self, prefix, after, limit, reverse))
 
     async def _give_turn(self) -> None:
         if self._cache and self._cache.owes_turn:
             self._cache.owes_turn = False
             await asyncio.sleep(0)
 
-    def transaction(self) -> Transaction:
+    def transaction(self) -> Transaction[W]:
         return Transaction(self)
 
     async def list(self, prefix: str = "") -> AsyncIterator[str]:
         token = None
         while token != "":
-            keys, token = await run_async(operations.page(self, prefix, token or "", True))
+            keys, token = await run_async(operations.list_keys(self, prefix, token or ""))
             for key in keys:
                 yield key
 
-    def watch(self, key: str, *, on_status: OnStatus | None = None) -> Watch[Value | None]:
-        return Watch(follow_key(self._connection, self.name, key, _on_loop(on_status)))
+    def watch(self, key: str, *, on_status: OnStatus | None = None) -> Watch[Value[V] | None]:
+        return Watch(follow_key(self._connection, self.name, self._coding, key, _on_loop(on_status)))
 
-    def watch_prefix(self, prefix: str, *, on_status: OnStatus | None = None) -> Watch[PrefixState]:
-        return Watch(PrefixFollower(self._connection, self.name, prefix, _on_loop(on_status)))
+    def watch_prefix(self, prefix: str, *, on_status: OnStatus | None = None) -> Watch[PrefixState[V]]:
+        return Watch(PrefixFollower(self._connection, self.name, self._coding, prefix, _on_loop(on_status)))
 
-    def keep(self, key: str, value: Data, *, term: Duration = 10,
-             on_lost: OnLost | None = None) -> Acquisition[KeptKey]:
-        return Acquisition(KeptKey(KeyClaim(self._connection, self.name, key, value, term, _on_loop(on_lost))))
+    def changes(self, prefix: str = "", after: str | bytes | None = None, limit: int | None = None,
+                on_status: OnStatus | None = None) -> Watch[ChangeBatch[V]]:
+        return Watch(FeedFollower(self._connection, self.name, self._coding, prefix, after, limit,
+                                  _on_loop(on_status)))
+
+    def keep(self, key: str, value: W, *, term: Duration = 10, on_lost: OnLost | None = None) -> Acquisition[KeptKey]:
+        data = self._coding.encode(value)
+        return Acquisition(KeptKey(KeyClaim(self._connection, self.name, key, data, term, _on_loop(on_lost))))
+
+
+BucketOf = Bucket[V, V]  # a bucket with a codec, as in BucketOf[Product]
 
 
 class Client(operations.ClientBase):
-    async def bucket(self, name: str, ordered: bool = False, *, must_exist: bool = False) -> Bucket:
-        is_ordered = await run_async(operations.open_bucket(self._connection, name, ordered, must_exist))
-        return Bucket(self._connection, self._cache, name, is_ordered)
+    @overload
+    async def bucket(self, name: str, ordered: bool = False, *, history: bool = False, codec: None = None,
+                     must_exist: bool = False) -> Bucket[bytes, Data]: ...
+
+    @overload
+    async def bucket(self, name: str, ordered: bool = False, *, history: bool = False, codec: Codec[V],
+                     must_exist: bool = False) -> Bucket[V, V]: ...
+
+    async def bucket(self, name: str, ordered: bool = False, *, history: bool = False, codec: Codec[Any] | None = None,
+                     must_exist: bool = False) -> Bucket[Any, Any]:
+        coding = Coding(name, codec)
+        is_ordered = await run_async(operations.open_bucket(self._connection, name, ordered, history, must_exist))
+        return Bucket(self, name, coding, is_ordered)
+
+    def transaction(self) -> ClientTransaction:
+        return ClientTransaction(self._connection)
 
     def lock(self, name: str, *, value: Data = b"", term: Duration = 30, wait: Duration | None = None, table: str = "",
              remove_on_release: bool = False, on_lost: OnLost | None = None) -> Acquisition[Lock]:

@@ -22,9 +22,15 @@ def ringleader_options() -> dict[str, Any]:
 
 
 @pytest.fixture
-def ringleader(ringleader_options: dict[str, Any]) -> Iterator[Ringleader]:
+def ringleader_server(ringleader_options: dict[str, Any]) -> Iterator[Ringleader]:
     """A new process for each test. Its `env` is set during the test."""
     yield from _serve(ringleader_options)
+
+
+@pytest.fixture
+def ringleader(ringleader_server: Ringleader) -> Ringleader:
+    """The name of `ringleader_server` in the manual of 0.13. It hides the module within a test."""
+    return ringleader_server
 
 
 @pytest.fixture(scope="session")

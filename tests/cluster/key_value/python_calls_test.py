@@ -29,8 +29,7 @@ class BucketTest(CallsTest):
     def test_opening_finds_the_kind(self):
         self.assertTrue(kv.bucket(self.bucket.name).is_ordered)
         self.assertFalse(kv.bucket("hashed").is_ordered)
-        self.assertRaises(ValidationError, kv.bucket, "hashed", ordered=True)
-        self.assertRaises(ValidationError, kv.bucket("hashed").watch_prefix("").next, WAIT_S)
+        self.assertFalse(kv.bucket("hashed", ordered=True).is_ordered)
         self.assertRaises(ringleader.NotFoundError, kv.bucket, "missing", must_exist=True)
 
     def test_counters_and_lifetimes(self):

@@ -2,6 +2,7 @@
 
 import asyncio
 import dataclasses
+import datetime
 import inspect
 import json
 import sys
@@ -11,9 +12,15 @@ from typing import Any
 
 import ringleader
 
+CALLBACKS = {"lock": "on_lost", "keep": "on_lost",
+             **dict.fromkeys(("watch", "watch_prefix", "watch_lock", "changes"), "on_status")}
 objects: dict[int, Any] = {}
 tasks: dict[int, "asyncio.Task[None]"] = {}
 reports: dict[int, list[str]] = {}
+
+
+class FunctionError(Exception):
+    pass
 
 
 def kind_of(error: BaseException | None) -> str:
@@ -21,8 +28,18 @@ def kind_of(error: BaseException | None) -> str:
 
 
 def plain(result: Any) -> Any:
-    if isinstance(result, (ringleader.Value, ringleader.Holder)):
-        return {name: plain(part) if name == "value" else str(part) for name, part in result._asdict().items()}
+    if isinstance(result, ringleader.Holder):
+        return {"token": str(result.token), "value": plain(result.value)}
+    if isinstance(result, (ringleader.Value, ringleader.Entry)):
+        fields = {"value": result.value, "version": str(result.version)}
+        fields.update({name: part for name in ("key", "expires_at") if (part := getattr(result, name, None))})
+        return plain(fields)
+    if isinstance(result, ringleader.Change):
+        return {name: plain(getattr(result, name)) for name in ("key", "value", "old_value", "expired")}
+    if isinstance(result, (ringleader.Page, ringleader.ChangeBatch)):
+        return plain(vars(result))
+    if isinstance(result, datetime.datetime):
+        return round(result.timestamp() * 1000)
     if isinstance(result, ringleader.PrefixState):
         return {"values": plain(dict(result.values)), "changed": sorted(result.changed)}
     if isinstance(result, dict):
@@ -42,13 +59,34 @@ def measure(bucket: Any, key: str, count: int, writes_every: int = 0, keys: int 
     return (time.perf_counter() - began) / count * 1e6
 
 
-def commit(bucket: Any, steps: list[list[Any]]) -> Any:
-    transaction = bucket.transaction()
+def commit(target: Any, steps: list[list[Any]], is_across: bool = False) -> Any:
+    transaction = target.transaction()
     for step, *arguments in steps:
         if step == "if_version":
-            arguments[1] = int(arguments[1])
-        getattr(transaction, step)(*([objects[arguments[0]]] if step == "if_held" else arguments))
+            arguments[-1] = int(arguments[-1])
+        if step == "if_held" or is_across:
+            arguments[0] = objects[arguments[0]]
+        getattr(transaction, step)(*arguments)
     return transaction.commit()
+
+
+def update(bucket: Any, append: str = "", remove: bool = False, fail: bool = False, **arguments: Any) -> Any:
+    def function(old: bytes | str | None) -> str | None:
+        if fail:
+            raise FunctionError("the function has failed")
+        return None if remove else (plain(old) or "") + append
+
+    return bucket.update(function=function, **arguments)
+
+
+def increment_counter(bucket: Any, **arguments: Any) -> Any:
+    count = bucket.increment(**arguments)
+    return {"value": count, "expires_at": count.expires_at}
+
+
+def get_and_spoil(bucket: Any, key: str) -> Any:
+    bucket.get(key).value["spoiled"] = True
+    return bucket.get(key)
 
 
 def call(number: int, op: str, on: int, arguments: dict[str, Any]) -> Any:
@@ -56,9 +94,11 @@ def call(number: int, op: str, on: int, arguments: dict[str, Any]) -> Any:
         arguments[name] /= 1000
     if "if_version" in arguments:
         arguments["if_version"] = int(arguments["if_version"])
-    if op.startswith("watch") or op in ("lock", "keep"):
+    if "codec" in arguments:
+        arguments["codec"] = {"json": json}[arguments["codec"]]
+    if op in CALLBACKS:
         noted = reports[number] = []
-        arguments["on_status" if op.startswith("watch") else "on_lost"] = lambda error: noted.append(kind_of(error))
+        arguments[CALLBACKS[op]] = lambda error: noted.append(kind_of(error))
     if op == "connect":
         if "credentials" in arguments:
             arguments["credentials"] = ringleader.Credentials(*arguments["credentials"])
@@ -66,6 +106,10 @@ def call(number: int, op: str, on: int, arguments: dict[str, Any]) -> Any:
     target = objects[on]
     special = {"reports": lambda: list(reports[on]), "token": lambda: str(target.token),
                "list": lambda: list(target.list(**arguments)), "commit": lambda: commit(target, **arguments),
+               "commit_across": lambda: commit(target, is_across=True, **arguments),
+               "update": lambda: update(target, **arguments),
+               "increment_counter": lambda: increment_counter(target, **arguments),
+               "get_and_spoil": lambda: get_and_spoil(target, **arguments),
                "measure": lambda: measure(target, **arguments),
                "statistics": lambda: dataclasses.asdict(target.cache_statistics()),
                "prometheus": lambda: target.cache_statistics().prometheus_text()}
@@ -97,11 +141,12 @@ async def serve(id: int, op: str, on: int = 0, **arguments: Any) -> None:
             result = await result if inspect.isawaitable(result) else result
         else:
             result = await in_thread(id, op, on, arguments)
-        if op in ("connect", "bucket", "lock", "keep") or op.startswith("watch"):
+        if op in ("connect", "bucket", *CALLBACKS):
             objects[id], result = result, "object"
         answer = {"result": plain(result)}
     except (Exception, asyncio.CancelledError) as error:
         answer = {"error": kind_of(error), "message": str(error)}
+        answer.update({name: part for name in ("bucket", "key") if (part := getattr(error, name, None))})
     print(json.dumps({"id": id, **answer}), flush=True)
 
 

@@ -59,6 +59,8 @@ class Launcher:
                            "RING_ROUTE": os.environ.get("RING_ROUTE") or "auto"}
         if "/secured/" in label:
             self._variables["RING_CERTIFICATES"] = settings.certificates
+        if settings.name:
+            self._variables["RINGLEADER_CLIENT_NAME"] = settings.name
         named = "\n".join(("2", label.partition("/")[0], *self._variables.values()))
         self.name = settings.agent or hashlib.sha256(named.encode()).hexdigest()[:32]
         self.starts = 0  # since the last connection

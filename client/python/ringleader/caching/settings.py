@@ -13,10 +13,13 @@ class Settings(NamedTuple):
     agent: str | None
     skip_hooks: bool
     trust_route: bool
+    name: str  # the option of a client of buckets, or empty
 
     @staticmethod
     def checked(coordinators: str | Sequence[str] | None, bytes_max: int, certificates: str | os.PathLike[str] | None,
-                agent: str | None, skip_hooks: bool, trust_route: bool) -> "Settings":
+                agent: str | None, skip_hooks: bool, trust_route: bool, name: str = "") -> "Settings":
+        if "\0" in name:
+            raise ValueError(f"name must not contain a null character, as {name!r} does")
         if agent is not None and not (isinstance(agent, str) and 1 <= len(agent.encode()) <= 64):
             raise ValueError(f"agent must be a name of 1 to 64 bytes, not {agent!r}")
         given = coordinators or os.environ.get("RING_COORDINATORS") or []
@@ -29,7 +32,7 @@ class Settings(NamedTuple):
             raise ValueError(f"bytes_max must be an integer from 1 MiB to 1 TiB, not {bytes_max!r}")
         folder = certificates or os.environ.get("RING_CERTIFICATES")
         return Settings(",".join(addresses), bytes_max, os.path.abspath(folder) if folder else "", agent, skip_hooks,
-                        trust_route)
+                        trust_route, name)
 
 
 def _is_address(text: object) -> bool:

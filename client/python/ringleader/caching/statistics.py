@@ -32,6 +32,8 @@ class Statistics:
     last_failure: str | None
     reasons: dict[str, int] = field(default_factory=dict, hash=False)  # of the misses and the bypassed reads
     slow_hits: int = 0  # the hits that passed through the SDK
+    service: str = ""  # the name of a client of buckets
+    buckets: dict[str, tuple[int, int]] = field(default_factory=dict, hash=False)  # the hits and other reads of each
 
     def prometheus_text(self) -> str:
         reads = {'{result="hit"}': self.hits, '{result="miss"}': self.misses, '{result="bypassed"}': self.bypassed}
@@ -43,12 +45,24 @@ class Statistics:
                    ("failures_total", "counter", "Times that the agent could not be used.", {"": self.failures}),
                    ("entries", "gauge", "Results in this process.", {"": self.entries}),
                    ("bytes", "gauge", "The memory that they use.", {"": self.bytes})]
-        text = ""
-        for suffix, kind, meaning, series in metrics:
-            name = f"ringleader_sdk_cache_{suffix}"
-            text += f"# HELP {name} {meaning}\n# TYPE {name} {kind}\n"
-            text += "".join(f"{name}{labels} {value}\n" for labels, value in series.items())
+        text = "".join(_metric(f"ringleader_sdk_cache_{suffix}", kind, meaning, series)
+                       for suffix, kind, meaning, series in metrics)
+        by_bucket = {f'{{service={_quoted(self.service)},bucket={_quoted(bucket)},result="{result}"}}': count
+                     for bucket, counts in sorted(self.buckets.items())
+                     for result, count in zip(("hit", "miss"), counts)}
+        if by_bucket:
+            text += _metric("ringleader_client_bucket_reads_total", "counter",
+                            "Reads of each bucket, by whether this process's memory answered them.", by_bucket)
         return text
+
+
+def _metric(name: str, kind: str, meaning: str, series: dict[str, int]) -> str:
+    return (f"# HELP {name} {meaning}\n# TYPE {name} {kind}\n"
+            + "".join(f"{name}{labels} {value}\n" for labels, value in series.items()))
+
+
+def _quoted(label: str) -> str:
+    return '"' + label.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n") + '"'
 
 
 def _warn(*message: object) -> None:

@@ -4,7 +4,8 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from dataclasses import dataclass
+from typing import Any
 
 from ..caching import forks
 from ..caching.board import library
@@ -27,15 +28,18 @@ _TURN_S = 0.001
 _VALUE_BYTES = 200  # of Python's objects around one value
 _BLOCKING = Blocking()
 _fork_mark, _monotonic = forks.mark, time.monotonic
+# While the binding holds, the credentials may use the results of the scope until the time. A hit unpacks a plain tuple
+# faster than a named one.
+_Grant = tuple[Binding | None, object, int, float]
 
 
-class _Grant(NamedTuple):
-    """These credentials may use the results of this scope until then, while the binding holds."""
+@dataclass(slots=True)
+class BucketReads:
+    """The counts of one bucket. A hit adds only here, and the client's total is derived."""
 
-    binding: Binding | None = None
-    credentials: object = None
-    scope: int = 0
-    until: float = 0
+    bucket: str
+    hits: int = 0
+    others: int = 0
 
 
 class _Confirmation(Task):
@@ -58,7 +62,8 @@ class BucketCache:
 
     def __init__(self, connection: Connection, bytes_max: int, agent: str | None) -> None:
         try:
-            settings = Settings.checked(connection.addresses, bytes_max, connection.folder, agent, False, False)
+            settings = Settings.checked(connection.addresses, bytes_max, connection.folder, agent, False, False,
+                                        connection.given_name)
         except ValueError as error:
             raise ValidationError(str(error).replace("bytes_max", "cache_bytes")) from None
         # It loads now, because a child would hang if a read imported it during a fork. The first read reports an error.
@@ -67,12 +72,22 @@ class BucketCache:
         self._connection, self._credentials = connection, connection.credentials
         self._cluster = connection.cluster = ClusterMark(settings)
         self._results, self._counters = self._cluster.store.results, Counters(self._cluster.store.warnings)
-        self._grant, self._failure = _Grant(), Reply(FAILED)
+        self._grant: _Grant = None, None, 0, 0
+        self._failure = Reply(FAILED)
+        self._reads: dict[str, BucketReads] = {}
         self._asyncio: tuple[object, Blocking] = None, _BLOCKING
         self._next_turn = 0.0
         self.owes_turn = False  # to the event loop of asyncio
+        forks.watchers.add(self)
 
-    def find(self, method: str, bucket: str, subject: object) -> Result | None:
+    def after_fork(self) -> None:
+        for reads in self._reads.values():
+            reads.hits = reads.others = 0
+
+    def reads_of(self, bucket: str) -> BucketReads:
+        return self._reads.setdefault(bucket, BucketReads(bucket))
+
+    def find(self, method: str, reads: BucketReads, subject: object) -> Result | None:
         """Returns a result that is current, and counts its hit."""
         if (now := _monotonic()) >= self._next_turn:
             let_green_threads_run()
@@ -82,15 +97,15 @@ class BucketCache:
         binding, credentials, scope, until = self._grant
         if now >= until or binding is not self._cluster.binding or binding is None:
             return None
-        if now >= binding.due and not self._holds(binding, bucket, now):
+        if now >= binding.due and not self._holds(binding, reads.bucket, now):
             return None
         if self._credentials and self._credentials() != credentials:
             return None
-        kept = self._results.find((scope, method, (bucket, subject)))
+        kept = self._results.find((scope, method, (reads.bucket, subject)))
         if kept is None or not kept.is_current() or self._connection.is_closed:
             return None
         kept.is_used = True
-        self._counters.hits += 1
+        reads.hits += 1
         return kept
 
     def _holds(self, binding: Binding, bucket: str, now: float) -> bool:
@@ -99,6 +114,7 @@ class BucketCache:
     def fetch(self, method: str, subject: object, request: Any, convert: Callable[[bytes], Any]) -> Steps[Any]:
         """Returns a function that copies the agent's converted answer, or None if a server must answer."""
         self._connection.check_open()
+        self._reads[request.bucket].others += 1
         binding, began = self._cluster.binding, _monotonic()
         if not binding or not self._holds(binding, request.bucket, began):
             return self.bypass("starting")
@@ -114,7 +130,7 @@ class BucketCache:
             self._counters.fail(reply.body.decode(errors="replace"))
         if reply.kind != ANSWER:
             return self.bypass(reply.reason, reply.advice)
-        self._grant = _Grant(binding, credentials, reply.scope, began + reply.scope_ms / 1000)
+        self._grant = binding, credentials, reply.scope, began + reply.scope_ms / 1000
         value, key = convert(reply.body), (request.bucket, subject)
         is_single = not isinstance(value, (list, dict))
         copy = (lambda: value) if is_single else value.copy
@@ -138,5 +154,7 @@ class BucketCache:
         forks.check()
         counts, binding = self._counters, self._cluster.binding
         pid = binding.link.pid if binding and binding.link else None
-        return Statistics(counts.hits, counts.misses, counts.bypassed, counts.failures, len(self._results),
-                          self._results.size, pid, counts.last_failure, dict(counts.reasons))
+        buckets = {reads.bucket: (reads.hits, reads.others) for reads in list(self._reads.values())}
+        return Statistics(sum(hits for hits, _ in buckets.values()), counts.misses, counts.bypassed, counts.failures,
+                          len(self._results), self._results.size, pid, counts.last_failure, dict(counts.reasons),
+                          service=self._connection.name, buckets=buckets)

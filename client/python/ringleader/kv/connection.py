@@ -16,7 +16,8 @@ from . import headers
 from .channels import Channel, Stream
 from .cluster import ClusterMark
 from .credentials import Credentials, CredentialsSource, find_credentials
-from .errors import AccessDeniedError, ConditionFailedError, Error, NotFoundError, UnavailableError, ValidationError
+from .errors import (AccessDeniedError, ConditionFailedError, Error, NotFoundError, PositionLostError, UnavailableError,
+                     ValidationError)
 from .loop import Loop, Timer, own_loop
 from .native import now
 from .sockets import read_certificates
@@ -32,7 +33,8 @@ _UPLOAD_BYTES_PER_S = 16_000
 _METADATA_KEYS = ("ringleader-access-key-id", "ringleader-secret-access-key", "ringleader-session-token")
 _RETRYABLE = {"UNAVAILABLE", "UNKNOWN", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED", "ABORTED", "CANCELLED"}
 _ERRORS = {"INVALID_ARGUMENT": ValidationError, "FAILED_PRECONDITION": ConditionFailedError, "NOT_FOUND": NotFoundError,
-           "UNAUTHENTICATED": AccessDeniedError, "PERMISSION_DENIED": AccessDeniedError}
+           "UNAUTHENTICATED": AccessDeniedError, "PERMISSION_DENIED": AccessDeniedError,
+           "OUT_OF_RANGE": PositionLostError}
 _SERVICE = messages.DESCRIPTOR.services_by_name["KeyValue"]
 _METHODS = {method.name: (f"/{_SERVICE.full_name}/{method.name}", getattr(messages, method.output_type.name).FromString)
             for method in _SERVICE.methods}
@@ -99,7 +101,9 @@ class Connection:
         if not self.addresses or not all(re.fullmatch(r"[^\s,/]+:\d{1,5}", str(each)) for each in self.addresses):
             raise ValidationError(f"addresses must be gRPC addresses of the form host:port, not {given!r}")
         self.timeout_s = seconds("timeout", timeout, 0.001, _TIMEOUT_MAX_S)
-        self.name = name or f"{os.path.basename(sys.argv[0]) or 'python'}@{socket.gethostname()}"
+        self.given_name = name or ""
+        self.name = (name or os.environ.get("RINGLEADER_CLIENT_NAME")
+                     or f"{os.path.basename(sys.argv[0]) or 'python'}@{socket.gethostname()}")
         folder = certificates or os.environ.get("RING_CERTIFICATES")
         if credentials and not folder:
             raise ValidationError("credentials are sent only over TLS; pass certificates too, or set RING_CERTIFICATES")
@@ -143,6 +147,7 @@ class Send(NamedTuple):
     limit_s: float
     # Makes it a stream. It runs on the loop, and ends the stream by returning True.
     on_message: Callable[[Any], object] | None = None
+    abort_is_final: bool = False  # ABORTED then counts as a failed condition
 
 
 class Attempt:
@@ -220,6 +225,8 @@ class Attempt:
                 self._has_changed_cluster = True
                 return self.dispatch()
             code = "UNAVAILABLE"
+        if code == "ABORTED" and self._send.abort_is_final:
+            code = "FAILED_PRECONDITION"
         if code == "OK":
             code, details = "UNAVAILABLE", "the server has ended the stream"
         if code in _RETRYABLE:

@@ -1,19 +1,21 @@
 """The calls of a bucket, as steps that both kinds of client run (see `retries`)."""
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, TypeVar
+from typing import Any, Generic, TypeVar
 
 from ..caching.statistics import Statistics
-from .cache import BucketCache
+from .cache import BucketCache, BucketReads
+from .codecs import Coding
 from .connection import Connection, Send
-from .errors import Error, UnavailableError
-from .holding import LockBase
+from .errors import ConditionFailedError, Error, UnavailableError
+from .native import now
 from .retries import Steps, call, unknown_outcome
-from .values import Data, Duration, Value, encoded, lifetime_ms, seconds
+from .values import Count, Duration, Entry, Page, Value, checked_limit, expiry_of, lifetime_ms, seconds
 from .watching import value_of
 from .wire import messages
 
-Self = TypeVar("Self", bound="TransactionBase")
+V = TypeVar("V")
+W = TypeVar("W")
 
 
 class ClientBase:
@@ -26,18 +28,36 @@ class ClientBase:
         return self._cache.statistics() if self._cache else Statistics(0, 0, 0, 0, 0, 0, None, None)
 
 
-class BucketBase:
-    def __init__(self, connection: Connection, cache: BucketCache | None, name: str, is_ordered: bool) -> None:
-        self._connection, self._cache, self.name, self.is_ordered = connection, cache, name, is_ordered
+class BucketBase(Generic[V, W]):
+    """Reads return a V, and writes take a W. They differ only without a codec, where a write also takes a string."""
+
+    def __init__(self, client: ClientBase, name: str, coding: Coding, is_ordered: bool) -> None:
+        self._connection, self._cache, self.name, self.is_ordered = client._connection, client._cache, name, is_ordered
+        self._coding, self._is_raw = coding, coding.is_raw
+        self._reads = self._cache.reads_of(name) if self._cache else BucketReads(name)
 
     def _call(self, method: str, **fields: Any) -> Steps[Any]:
         return call(self._connection, method, getattr(messages, f"{method}Request")(bucket=self.name, **fields))
 
+    def _write(self, method: str, key: str, **fields: Any) -> Steps[Any]:
+        try:
+            return (yield from self._call(method, key=key, **fields))
+        except ConditionFailedError as error:
+            error.bucket, error.key = self.name, key
+            raise
 
-def open_bucket(connection: Connection, name: str, ordered: bool, must_exist: bool) -> Steps[bool]:
+
+AnyBucket = BucketBase[Any, Any]
+
+
+def open_bucket(connection: Connection, name: str, ordered: bool, history: bool, must_exist: bool) -> Steps[bool]:
     """Returns whether the bucket is ordered."""
-    request = messages.OpenBucketRequest(bucket=name, ordered=ordered, must_exist=must_exist)
-    return (yield from call(connection, "OpenBucket", request)).ordered
+    request = messages.OpenBucketRequest(bucket=name, ordered=ordered, history=history, must_exist=must_exist)
+    response = yield from call(connection, "OpenBucket", request)
+    if history and not response.history:
+        raise Error(f"the bucket {name!r} has no history, because a server of 0.13 has ignored that option; upgrade "
+                    "all coordinators and gateways")
+    return response.ordered
 
 
 def _several(keys: Iterable[str]) -> list[str]:
@@ -46,11 +66,11 @@ def _several(keys: Iterable[str]) -> list[str]:
     return list(keys)
 
 
-def _parse_value(body: bytes) -> Value | None:
+def _parse_value(body: bytes) -> Value[bytes] | None:
     return value_of(messages.Value.FromString(body))
 
 
-def _parse_values(body: bytes) -> list[Value | None]:
+def _parse_values(body: bytes) -> list[Value[bytes] | None]:
     return [value_of(value) for value in messages.BatchGetResponse.FromString(body).values]
 
 
@@ -58,18 +78,18 @@ def _parse_entries(body: bytes) -> dict[str, bytes]:
     return {entry.key: entry.value for entry in messages.ListResponse.FromString(body).entries}
 
 
-def _cached(self: BucketBase, method: str, subject: object, parse: Callable[[bytes], Any], **fields: Any) -> Steps[Any]:
+def _cached(self: AnyBucket, method: str, subject: object, parse: Callable[[bytes], Any], **fields: Any) -> Steps[Any]:
     """Returns a function that copies the result, or None if a server must answer."""
     if not self._cache:
         return None
-    if kept := self._cache.find(method, self.name, subject):
+    if kept := self._cache.find(method, self._reads, subject):
         return kept.copy
     request = getattr(messages, f"{method}Request")(bucket=self.name, **fields)
     return (yield from self._cache.fetch(method, subject, request, parse))
 
 
-def fetch(self: BucketBase, key: str) -> Steps[Value | None]:
-    """Does the work of `get` after a miss in this process."""
+def fetch(self: AnyBucket, key: str) -> Steps[Value[bytes] | None]:
+    """Reads a key after a miss in this process."""
     if self._cache:
         request = messages.GetRequest(bucket=self.name, key=key)
         if copy := (yield from self._cache.fetch("Get", key, request, _parse_value)):
@@ -77,63 +97,105 @@ def fetch(self: BucketBase, key: str) -> Steps[Value | None]:
     return value_of((yield from self._call("Get", key=key)))
 
 
-def put(self: BucketBase, key: str, value: Data, *, ttl: Duration | None = None, if_absent: bool = False,
-        if_version: int | None = None) -> Steps[None]:
-    """Replaces the value and its lifetime. Raises ConditionFailedError if a condition does not hold."""
-    yield from self._call("Put", key=key, value=encoded(value), ttl_ms=lifetime_ms(ttl), if_absent=if_absent,
-                          if_version=if_version)
+def read(self: AnyBucket, key: str) -> Steps[Value[bytes] | None]:
+    if self._cache and (kept := self._cache.find("Get", self._reads, key)):
+        return kept.copy()
+    return (yield from fetch(self, key))
 
 
-def delete(self: BucketBase, key: str, *, if_version: int | None = None) -> Steps[None]:
+def put(self: AnyBucket, key: str, value: Any, ttl: Duration | None, if_absent: bool,
+        if_version: int | None) -> Steps[None]:
+    yield from self._write("Put", key, value=self._coding.encode(value), ttl_ms=lifetime_ms(ttl), if_absent=if_absent,
+                           if_version=if_version)
+
+
+def delete(self: AnyBucket, key: str, *, if_version: int | None = None) -> Steps[None]:
     """Deletes the key. Without `if_version`, it also succeeds if the key is missing."""
-    yield from self._call("Delete", key=key, if_version=if_version)
+    yield from self._write("Delete", key, if_version=if_version)
 
 
-def increment(self: BucketBase, key: str, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
+def increment(self: AnyBucket, key: str, by: int = 1, *, ttl: Duration | None = None) -> Steps[Count]:
     """Adds to a decimal integer, and returns the sum. The key gets `ttl` only if it has no lifetime."""
-    return (yield from self._call("Increment", key=key, by=by, ttl_ms=lifetime_ms(ttl))).value
+    response = yield from self._write("Increment", key, by=by, ttl_ms=lifetime_ms(ttl))
+    count = Count(response.value)
+    count._expires_at_ms = response.expires_at_ms
+    return count
 
 
-def touch(self: BucketBase, key: str, ttl: Duration | None) -> Steps[None]:
+def touch(self: AnyBucket, key: str, ttl: Duration | None) -> Steps[None]:
     """Gives the value a new lifetime; None is unlimited. Raises ConditionFailedError if the key is missing."""
-    yield from self._call("Touch", key=key, ttl_ms=lifetime_ms(ttl))
+    yield from self._write("Touch", key, ttl_ms=lifetime_ms(ttl))
 
 
-def batch_get(self: BucketBase, keys: Iterable[str]) -> Steps[list[Value | None]]:
-    """Returns the values of up to 100 keys, in their order."""
+def batch_get(self: AnyBucket, keys: Iterable[str]) -> Steps[list[Value[Any] | None]]:
     keys = _several(keys)
     if copy := (yield from _cached(self, "BatchGet", tuple(keys), _parse_values, keys=keys)):
-        return copy()
-    return [value_of(value) for value in (yield from self._call("BatchGet", keys=keys)).values]
+        found = copy()
+    else:
+        found = [value_of(value) for value in (yield from self._call("BatchGet", keys=keys)).values]
+    return found if self._is_raw else [*map(self._coding.decode_found, keys, found)]
 
 
-def batch_write(self: BucketBase, puts: Mapping[str, Data] | None = None, deletes: Iterable[str] = (), *,
-                ttl: Duration | None = None) -> Steps[None]:
-    """Applies up to 100 independent writes. After UnknownOutcomeError, any of them may have been applied."""
-    ttl_ms = lifetime_ms(ttl)
-    writes = [messages.Write(key=key, value=encoded(value), ttl_ms=ttl_ms) for key, value in (puts or {}).items()]
+def batch_write(self: AnyBucket, puts: Mapping[str, Any] | None, deletes: Iterable[str],
+                ttl: Duration | None) -> Steps[None]:
+    ttl_ms, encode = lifetime_ms(ttl), self._coding.encode
+    writes = [messages.Write(key=key, value=encode(value), ttl_ms=ttl_ms) for key, value in (puts or {}).items()]
     writes += [messages.Write(key=key, remove=True) for key in _several(deletes)]
     yield from self._call("BatchWrite", writes=writes)
 
 
-def page(self: BucketBase, prefix: str, token: str, keys_only: bool) -> Steps[tuple[dict[str, bytes], str]]:
-    """Returns the entries of one page, and the token of the next one or an empty string."""
-    response = yield from self._call("List", prefix=prefix, keys_only=keys_only, page_token=token)
-    return {entry.key: entry.value for entry in response.entries}, response.next_page_token
+def list_keys(self: AnyBucket, prefix: str, token: str) -> Steps[tuple[list[str], str]]:
+    """Returns the keys of one response, and the token of the next one or an empty string."""
+    response = yield from self._call("List", prefix=prefix, keys_only=True, page_token=token)
+    return [entry.key for entry in response.entries], response.next_page_token
 
 
-def entries(self: BucketBase, prefix: str = "") -> Steps[dict[str, bytes]]:
-    """Returns the keys of a prefix with their values, as one state. That may fail in a busy hashed bucket."""
+def page(self: AnyBucket, prefix: str, after: str | None, limit: int, reverse: bool) -> Steps[Page[Any]]:
+    response = yield from self._call("Page", prefix=prefix, after=after, limit=checked_limit(limit, 10_000),
+                                     reverse=reverse)
+    return Page([Entry(each.key, self._coding.decode(each.key, each.value), each.version, expiry_of(each.expires_at_ms))
+                 for each in response.entries], response.next or None)
+
+
+def _list_state(self: AnyBucket, prefix: str, deadline: float) -> Steps[dict[str, bytes] | None]:
+    """Returns None if the state of the first pages is gone. Each page with entries renews the deadline."""
+    found: dict[str, bytes] = {}
+    request = messages.ListRequest(bucket=self.name, prefix=prefix)
+    while (left_s := deadline - now()) > 0:
+        try:
+            response = yield from call(self._connection, "List", request, round(left_s, 2) or left_s,
+                                       abort_is_final=bool(request.page_token))
+        except ConditionFailedError:
+            if request.page_token:
+                return None
+            raise
+        found.update((entry.key, entry.value) for entry in response.entries)
+        if not response.next_page_token:
+            return found
+        request.page_token = response.next_page_token
+        if response.entries:
+            deadline = now() + self._connection.timeout_s
+    return None
+
+
+def _read_entries(self: AnyBucket, prefix: str) -> Steps[dict[str, bytes]]:
     if copy := (yield from _cached(self, "List", prefix, _parse_entries, prefix=prefix)):
         return copy()
-    found, token = yield from page(self, prefix, "", False)
-    while token:
-        more, token = yield from page(self, prefix, token, False)
-        found.update(more)
+    deadline, failures = now() + self._connection.timeout_s, 0
+    while (found := (yield from _list_state(self, prefix, deadline))) is None:
+        if now() >= deadline:
+            raise UnavailableError(f"No server has delivered the prefix {prefix!r} of the bucket {self.name!r} as one "
+                                   f"state within {self._connection.timeout_s:g} s. Raise the timeout, or use `page`.")
+        yield self._connection.pause_s(failures := failures + 1)
     return found
 
 
-def delete_prefix(self: BucketBase, prefix: str, *, timeout: Duration = 600) -> Steps[int]:
+def entries(self: AnyBucket, prefix: str) -> Steps[dict[str, Any]]:
+    found = yield from _read_entries(self, prefix)
+    return found if self._is_raw else {key: self._coding.decode(key, data) for key, data in found.items()}
+
+
+def delete_prefix(self: AnyBucket, prefix: str, *, timeout: Duration = 600) -> Steps[int]:
     """Deletes the keys of a prefix that is not empty, and returns their number. It is not atomic."""
     timeout_s = seconds("timeout", timeout, 0.001, 86400)
     # A second attempt would delete keys that were written after the first. This call finds a live server for the one.
@@ -145,39 +207,3 @@ def delete_prefix(self: BucketBase, prefix: str, *, timeout: Duration = 600) -> 
         if isinstance(error, UnavailableError) or type(error) is Error:
             raise unknown_outcome("DeletePrefix", error) from None
         raise
-
-
-class TransactionBase:
-    """Tests and changes up to 100 keys atomically. A key may have one condition, and only its last write counts."""
-
-    def __init__(self, bucket: BucketBase) -> None:
-        self._bucket = bucket
-        self._fields: dict[str, list[Any]] = {"conditions": [], "writes": [], "locks": []}
-
-    def _add(self: Self, field: str, message: object) -> Self:
-        self._fields[field].append(message)
-        return self
-
-    def if_version(self: Self, key: str, version: int) -> Self:
-        return self._add("conditions", messages.Condition(key=key, version=version))
-
-    def if_absent(self: Self, key: str) -> Self:
-        return self._add("conditions", messages.Condition(key=key, exists=False))
-
-    def if_present(self: Self, key: str) -> Self:
-        return self._add("conditions", messages.Condition(key=key, exists=True))
-
-    def if_held(self: Self, lock: LockBase) -> Self:
-        """Requires that this acquisition of the lock has not been released, broken or taken over."""
-        return self._add("locks", lock._task.holding)
-
-    def put(self: Self, key: str, value: Data, *, ttl: Duration | None = None) -> Self:
-        return self._add("writes", messages.Write(key=key, value=encoded(value), ttl_ms=lifetime_ms(ttl)))
-
-    def delete(self: Self, key: str) -> Self:
-        return self._add("writes", messages.Write(key=key, remove=True))
-
-
-def commit(self: TransactionBase) -> Steps[None]:
-    """Applies all writes, or none and raises ConditionFailedError."""
-    yield from self._bucket._call("Commit", **self._fields)

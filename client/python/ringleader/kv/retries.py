@@ -45,7 +45,7 @@ def unknown_outcome(method: str, cause: Error) -> UnknownOutcomeError:
 
 
 def call(connection: Connection, method: str, request: Any, timeout_s: float | None = None,
-         attempt_s: float = ATTEMPT_S) -> Steps[Any]:
+         attempt_s: float = ATTEMPT_S, abort_is_final: bool = False) -> Steps[Any]:
     """Repeats a request until it has a definite answer. A request with the field `call` is a write."""
     timeout_s = timeout_s or connection.timeout_s
     deadline, left_s = now() + timeout_s, timeout_s
@@ -56,7 +56,7 @@ def call(connection: Connection, method: str, request: Any, timeout_s: float | N
         if is_write:
             request.call.attempt = attempt
         try:
-            return (yield Send(connection, method, request, attempt_s, left_s))
+            return (yield Send(connection, method, request, attempt_s, left_s, abort_is_final=abort_is_final))
         except UnavailableError as error:
             failure = str(error)
         except (ConditionFailedError, ValidationError):
@@ -98,7 +98,7 @@ def run(steps: Steps[T]) -> T:
         while True:
             try:
                 result = _perform(step)
-            except Error as error:
+            except Exception as error:
                 step = steps.throw(error)
             else:
                 step = steps.send(result)
@@ -129,7 +129,7 @@ async def run_async(steps: Steps[T]) -> T:
         while True:
             try:
                 result = await _perform_async(step)
-            except Error as error:
+            except Exception as error:
                 step = steps.throw(error)
             else:
                 step = steps.send(result)

@@ -8,7 +8,7 @@ import math
 import sys
 import threading
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeVar
 
 from ..caching import forks
 from .connection import Attempt, Connection, Send
@@ -16,6 +16,7 @@ from .loop import Loop, Timer, log, own_loop
 from .native import Bell, gevent_hub, now
 from .retries import Pause, Steps
 
+Callback = TypeVar("Callback")
 _SILENCE_MAX_S = 5
 # It lets a release leave one unresponsive server. The locks of an unreachable cluster end with their terms.
 _EXIT_WAITS_S = 5
@@ -63,6 +64,10 @@ class Task:
             self.is_stopped = True
             self._loop.post(self._interrupt)
 
+    def wake(self) -> None:
+        """Ends the task's `sleep_until` early. Any thread may call it."""
+        self._loop.post(self._end_pause)
+
     def _begin(self) -> None:
         if not self.is_finished:
             self._steps = self.work()
@@ -74,7 +79,11 @@ class Task:
             self._finish()
         elif self._stream:
             self._stream.cancel()
-        elif self._pause:
+        else:
+            self._end_pause()
+
+    def _end_pause(self) -> None:
+        if self._pause:
             Loop.cancel(self._pause)
             self._advance(lambda: None)
 
@@ -160,7 +169,7 @@ def _raise(error: Exception) -> None:
     raise error
 
 
-def plain_callback(callback: Callable[[Any], object] | None) -> Callable[[Any], object] | None:
+def plain_callback(callback: Callback) -> Callback:
     if inspect.iscoroutinefunction(callback):
         raise TypeError("the blocking client cannot run a coroutine as a callback; use ringleader.aio")
     return callback

@@ -1,9 +1,11 @@
 """The values that a client takes and returns."""
 
+import collections
 import datetime
 import math
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
 
 from .errors import ValidationError
 
@@ -11,21 +13,69 @@ Duration = float | datetime.timedelta  # a number counts seconds
 Data = bytes | bytearray | memoryview | str  # a string is stored as UTF-8
 
 VALUE_BYTES_MAX = 400_000
+V = TypeVar("V")
+_EPOCH = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
+_EXPIRY_MAX_MS = 253_402_300_799_999  # A datetime ends with the year 9999.
+
+# Python 3.10 has no generic NamedTuple, but any tuple's class takes a subscript.
+if TYPE_CHECKING:
+    class _Pair(NamedTuple, Generic[V]):
+        value: V
+        version: int  # for `if_version`
+
+    class PrefixState(NamedTuple, Generic[V]):
+        values: Mapping[str, V]  # by whole key, sorted; it never changes
+        changed: frozenset[str]  # the keys that were added, changed or removed since the last delivered state
+else:
+    _Pair = collections.namedtuple("_Pair", "value version")
+    PrefixState = collections.namedtuple("PrefixState", "values changed")
 
 
-class Value(NamedTuple):
-    value: bytes
-    version: int  # for `if_version`
+def expiry_of(expires_at_ms: int) -> datetime.datetime | None:
+    return _EPOCH + datetime.timedelta(milliseconds=min(expires_at_ms, _EXPIRY_MAX_MS)) if expires_at_ms > 0 else None
+
+
+class _Expiring:
+    _expires_at_ms = 0
+
+    @property
+    def expires_at(self) -> datetime.datetime | None:
+        """The end of the key's lifetime by the cluster's clock, or None if it has none."""
+        return expiry_of(self._expires_at_ms)
+
+
+class Value(_Pair[V], _Expiring):
+    """A pair of a value and its version. `expires_at` is no part of the pair, so comparisons ignore it."""
+
+    @staticmethod
+    def expiring(value: V, version: int, expires_at_ms: int) -> "Value[V]":
+        made = Value(value, version)
+        if expires_at_ms:
+            made._expires_at_ms = expires_at_ms
+        return made
+
+
+class Count(int, _Expiring):
+    """The sum after an increment, with `expires_at`."""
+
+
+@dataclass(frozen=True)
+class Entry(Generic[V]):
+    key: str
+    value: V
+    version: int
+    expires_at: datetime.datetime | None
+
+
+@dataclass(frozen=True)
+class Page(Generic[V]):
+    entries: list[Entry[V]]
+    next: str | None  # the `after` of the next page, or None at the end
 
 
 class Holder(NamedTuple):
     token: int
     value: bytes
-
-
-class PrefixState(NamedTuple):
-    values: Mapping[str, bytes]  # by whole key, sorted; it never changes
-    changed: frozenset[str]  # the keys that were added, changed or removed since the last state that was delivered
 
 
 class Snapshot(Mapping[str, bytes]):
@@ -89,6 +139,12 @@ def milliseconds(count_s: float) -> int:
 def lifetime_ms(ttl: Duration | None) -> int:
     """Refuses 0, which the service takes as unlimited. A computed lifetime that has run out must not mean that."""
     return 0 if ttl is None else milliseconds(seconds("ttl", ttl, 1e-6))
+
+
+def checked_limit(limit: int, most: int) -> int:
+    if not 1 <= limit <= most:
+        raise ValidationError(f"limit must be from 1 to {most:,}, not {limit!r}")
+    return limit
 
 
 def encoded(value: Data) -> bytes:

@@ -4,6 +4,7 @@ import weakref
 from collections.abc import Callable
 from typing import Any, Generic, NamedTuple, TypeVar
 
+from .codecs import Coding, DecodedMap
 from .connection import Connection
 from .errors import Error, UnavailableError
 from .native import original
@@ -18,8 +19,8 @@ _CHANGES_MAX = 100_000
 OnStatus = Callable[[Error | None], object]
 
 
-def value_of(message: messages.Value) -> Value | None:
-    return Value(message.value, message.version) if message.found else None
+def value_of(message: messages.Value) -> Value[bytes] | None:
+    return Value.expiring(message.value, message.version, message.expires_at_ms) if message.found else None
 
 
 def _holder_of(message: messages.Holder) -> Holder | None:
@@ -45,11 +46,19 @@ class Follower(Task, Generic[T]):
         """Returns the newest state, unless it equals the last one. One thread of the program calls it at a time."""
         raise NotImplementedError
 
+    def is_full(self) -> bool:
+        """Returns whether the stream must end until `await_room` has returned."""
+        return False
+
+    def await_room(self) -> Steps[None]:
+        raise NotImplementedError
+
     def work(self) -> Steps[None]:
         try:
             while (yield from self.back_off(self._failures)):
                 try:
                     yield self.stream(self._method, self._request, self._take_message)
+                    yield from self.await_room()
                 except UnavailableError as error:
                     self._failures += 1
                     # The search for a first server is not an outage until all have failed.
@@ -59,11 +68,12 @@ class Follower(Task, Generic[T]):
             self.error = error
         self.is_current = False
 
-    def _take_message(self, message: Any) -> None:
+    def _take_message(self, message: Any) -> bool:
         if self.apply(message):
             self._failures = 0
             self._report(None)
             self.bell.ring()
+        return self.is_full()
 
     def _report(self, error: Error | None) -> None:
         self.is_current = error is None
@@ -101,10 +111,12 @@ class _Version(NamedTuple):
     since: int
 
 
-class PrefixFollower(Follower[PrefixState]):
-    def __init__(self, connection: Connection, bucket: str, prefix: str, on_status: OnStatus | None) -> None:
+class PrefixFollower(Follower[PrefixState[Any]]):
+    def __init__(self, connection: Connection, bucket: str, coding: Coding, prefix: str,
+                 on_status: OnStatus | None) -> None:
         request = messages.WatchPrefixRequest(bucket=bucket, prefix=prefix, heartbeats=True)
         super().__init__(connection, "WatchPrefix", request, on_status)
+        self._coding = coding
         self._newest = self._delivered = _Version(0, Snapshot({}), {}, 0)
         self._partial: dict[str, bytes | None] = {}  # the changes of a state that is not complete yet
 
@@ -125,19 +137,21 @@ class PrefixFollower(Follower[PrefixState]):
         self._newest = _Version(newest.number + 1, values.after(partial), changes, since)
         return True
 
-    def take(self) -> list[PrefixState]:
+    def take(self) -> list[PrefixState[Any]]:
         old, new = self._delivered, self._newest
         if new is old:
             return []
         keys = list(new.changes) if new.since <= old.number else [*old.values, *new.values]
         changed = frozenset(key for key in keys if old.values.get(key) != new.values.get(key))
         self._delivered = new
-        return [PrefixState(new.values, changed)] if changed or not old.number else []
+        values = new.values if self._coding.is_raw else DecodedMap[Any](new.values, self._coding)
+        return [PrefixState(values, changed)] if changed or not old.number else []
 
 
-def follow_key(connection: Connection, bucket: str, key: str, on_status: OnStatus | None) -> Follower[Value | None]:
+def follow_key(connection: Connection, bucket: str, coding: Coding, key: str,
+               on_status: OnStatus | None) -> Follower[Value[Any] | None]:
     request = messages.WatchRequest(bucket=bucket, key=key, heartbeats=True)
-    return StateFollower(connection, "Watch", request, on_status, value_of)
+    return StateFollower(connection, "Watch", request, on_status, lambda state: coding.decode_found(key, value_of(state)))
 
 
 def follow_lock(connection: Connection, name: str, table: str, on_status: OnStatus | None) -> Follower[Holder | None]:
@@ -147,6 +161,8 @@ def follow_lock(connection: Connection, name: str, table: str, on_status: OnStat
 
 class WatchBase(Generic[T]):
     """Delivers the current state, and then later ones. It may skip states, and always ends on the newest.
+
+    The watch that `changes` returns is a feed: it delivers batches, and skips none.
 
     It lasts through outages, until it is closed or nothing refers to it. A permanent error is raised by the iteration.
     """
