@@ -29,7 +29,7 @@ class Launcher {
       RING_CACHE_BYTES: String(Math.floor(settings.bytesMax / 2)),
       RING_ROUTE: process.env.RING_ROUTE || "auto",
       ...(label.includes("/secured/") && { RING_CERTIFICATES: settings.certificates }),
-      ...(settings.clientName && { RINGLEADER_CLIENT_NAME: settings.clientName }),
+      ...(settings.name && { RINGLEADER_CLIENT_NAME: settings.name }),
     };
     const named = ["2", label.split("/")[0], ...Object.values(this.#variables)].join("\n");
     this.name = settings.agent ?? crypto.createHash("sha256").update(named).digest("hex").slice(0, 32);

@@ -12,7 +12,7 @@ function defaultName() {
 
 /**
  * @param {import("../index").CacheOptions} options
- * @param {string} [name] The client's own.
+ * @param {string} [name] The option of a client of buckets.
  */
 function checkedSettings(options, name) {
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
@@ -40,8 +40,7 @@ function checkedSettings(options, name) {
   const folder = certificates || process.env.RING_CERTIFICATES;
   const resolved = folder ? path.resolve(folder) : "";
   const flags = { skipMiddleware: Boolean(skipMiddleware), trustRoute: Boolean(trustRoute) };
-  const clientName = name || process.env.RINGLEADER_CLIENT_NAME || "";
-  return { coordinators: addresses.join(","), bytesMax, certificates: resolved, agent, clientName, ...flags };
+  return { coordinators: addresses.join(","), bytesMax, certificates: resolved, agent, name, ...flags };
 }
 
 module.exports = { checkedSettings, defaultName };

@@ -99,7 +99,8 @@ function bucketReadsText(service, reads) {
       count,
     ]),
   );
-  return metric("client_bucket_reads_total", "Reads of each bucket with the cache on.", Object.fromEntries(series));
+  const meaning = "Reads of each bucket, by whether this process's memory answered them.";
+  return series.length > 0 ? metric("client_bucket_reads_total", meaning, Object.fromEntries(series)) : "";
 }
 
 module.exports = { Counters, bucketReadsText, prometheusText };

@@ -107,7 +107,8 @@ class Bucket {
    */
   async #write(method, fields, options) {
     await this.#call(method, fields, options).catch((error) => {
-      throw error instanceof ConditionFailedError ? Object.assign(error, { bucket: this.name, key: fields.key }) : error;
+      if (error instanceof ConditionFailedError) [error.bucket, error.key] = [this.name, fields.key];
+      throw error;
     });
   }
 
@@ -181,7 +182,7 @@ class Bucket {
   /** @type {(key: string, change: (old: any) => unknown, options?: import("./index").WriteOptions) => Promise<any>} */
   async update(key, change, options = {}) {
     const { ttlMs, ...others } = optionsOf(options);
-    if (typeof change !== "function") throw new TypeError("update() takes a function from the old value to the new one.");
+    if (typeof change !== "function") throw new TypeError("update() takes a function that returns the new value.");
     const subject = { bucket: this.name, key: keyOf(key), ttlMs: lifetimeOf(ttlMs) };
     return runUpdate(this.#connection, subject, this.#format, await this.#getBytes(key, others), change, others.signal);
   }
@@ -257,7 +258,8 @@ class Bucket {
   /** @type {(prefix?: string, options?: import("./index").FeedOptions) => any} */
   changes(prefix = "", options = {}) {
     const { after, limit, ...others } = optionsOf(options);
-    const request = { bucket: this.name, prefix: keyOf(prefix), after: keyOf(after ?? ""), limit: limitOf(limit, 1000) };
+    const range = { prefix: keyOf(prefix), after: keyOf(after ?? ""), limit: limitOf(limit, 1000) };
+    const request = { bucket: this.name, ...range };
     return new Watch(this.#connection, "Changes", request, changeBatches(request, this.#format), others);
   }
 

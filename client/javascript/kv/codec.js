@@ -1,4 +1,4 @@
-// Converts between a program's values and the bytes of a bucket. A cache keeps the bytes, so each read has its own value.
+// Converts between a program's values and the bytes of a bucket. A cache keeps only the bytes.
 const { util } = require("../builtins.js");
 const { ValidationError } = require("./errors.js");
 const { dataOf } = require("./values.js");

@@ -30,7 +30,8 @@ async function readEntries(connection, request, signal) {
     }
   }
   const subject = `bucket ${request.bucket}: the entries of ${JSON.stringify(request.prefix)}`;
-  throw new UnavailableError(`${subject} were not read within ${timeoutMs} ms: ${cause}. Raise timeoutMs, or use page()`);
+  const advice = "Raise timeoutMs, or use page()";
+  throw new UnavailableError(`${subject} were not read within ${timeoutMs} ms: ${cause}. ${advice}`);
 }
 
 module.exports = { readEntries };

@@ -6,7 +6,7 @@ const QUEUED_BYTES_MAX = 8 << 20;
 const OBJECT_BYTES = 400; // of the objects around one change or one batch
 
 /** @param {any} change */
-const bytesOf = ({ key, value, oldValue }) => OBJECT_BYTES + key.length + (value?.length ?? 0) + (oldValue?.length ?? 0);
+const bytesOf = ({ key, value = "", oldValue = "" }) => OBJECT_BYTES + key.length + value.length + oldValue.length;
 
 /**
  * @param {{after?: string}} request Each message moves its position.

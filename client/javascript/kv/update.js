@@ -2,7 +2,6 @@
 const { BYTES } = require("./codec.js");
 const { ConditionFailedError } = require("./errors.js");
 const { entryOf } = require("./values.js");
-const { keepingAlive } = require("./waiting.js");
 
 const RUNS_MAX = 100;
 const TURN_MS = 1000; // A ticket's turn ends by itself after this time.
@@ -24,7 +23,8 @@ async function runUpdate(connection, subject, format, current, change, signal) {
     for (let runs = 0; runs < RUNS_MAX; runs++) {
       const result = await change(current && format.read(key, current.value));
       const value = result === undefined ? undefined : format.write(result);
-      const step = { ...subject, ifVersion: current?.version, ticket: unused, ...(value ? { value } : { remove: true }) };
+      const written = value ? { value } : { remove: true };
+      const step = { ...subject, ...written, ifVersion: current?.version, ticket: unused };
       signal?.throwIfAborted();
       unused = undefined;
       const response = await connection.call("Update", step, signal);
@@ -36,7 +36,7 @@ async function runUpdate(connection, subject, format, current, change, signal) {
   } finally {
     // The caller needs the error that has ended the update, and not one of this call.
     const request = { bucket, key, giveUp: true, ticket: unused };
-    if (unused && !connection.isClosed) await keepingAlive(connection.retry("Update", request, TURN_MS)).catch(() => {});
+    if (unused) await connection.call("Update", request, undefined, TURN_MS).catch(() => {});
   }
 }
 

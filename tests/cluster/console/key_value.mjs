@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import {
-  alter, control, dynamodb, MARKUP, OPEN, openAs, pageTest, picture, press, ringctl, shows,
+  alter, control, dynamodb, MARKUP, OPEN, openAs, pageTest, picture, press, ringctl, securedControl, shows,
 } from "./harness.mjs";
 
 const column = (page, list, title) => page.locator(`${list} td[data-title=${title}]`).allTextContents();
@@ -73,6 +73,19 @@ export function testKeyValue() {
     await shows(page, "#bucket-keys", "You may not describe some tables");
     await openAs(page, "root", "buckets");
     await shows(page, "#bucket-keys", "No bucket was found. ringctl kv put BUCKET KEY VALUE creates one.");
+  });
+
+  pageTest("buckets: a page of keys needs its caller's own permission", async (page) => {
+    securedControl("kv", "put", "private", "k", "secret");
+    const list = () => page.evaluate(() => import("/console/api.js")
+      .then(({ itemCall }) => itemCall("ListBucket", { TableName: "private" }))
+      .then(({ Items }) => atob(Items[0].value.B), (error) => error.type));
+    await openAs(page, "namer", "buckets");
+    assert.equal(await list(), "AccessDeniedException");
+    await openAs(page, "editor", "buckets/private");
+    await shows(page, "#bucket-keys tr", "ksecret");
+    assert.equal(await list(), "secret");
+    securedControl("table", "delete", "private");
   });
 
   pageTest("a lock shows its holder, and its waiters in their order", async (page) => {

@@ -31,13 +31,13 @@ class PackageTest(unittest.TestCase):
         self.assertRegex(run("node", "--test-reporter=tap", HERE / "javascript" / name, **self.variables),
                          r"# pass [1-9]")
 
-    def project_with(self, name: str) -> Path:
-        """Returns a folder with a file of javascript/, a copy of the package, TypeScript and Vitest."""
+    def project_with(self, source: Path) -> Path:
+        """Returns a folder with a copy of the source and of the package, beside TypeScript and Vitest."""
         install_packages(str(TOOLS))
         scratch = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (scratch / "node_modules").symlink_to(TOOLS / "node_modules")
         shutil.copytree(PACKAGE, scratch / "project/node_modules/ringleader")
-        shutil.copy(HERE / "javascript" / name, scratch / "project")
+        shutil.copy(source, scratch / "project")
         return scratch / "project"
 
     def test_the_calls_of_javascript(self):
@@ -46,18 +46,18 @@ class PackageTest(unittest.TestCase):
     def test_codecs_updates_and_names(self):
         self.run_tests("services_test.mjs")
 
-    def test_the_answers_that_a_healthy_server_seldom_gives(self):
+    def test_the_requests_of_a_failed_update_and_of_a_full_feed(self):
         self.run_tests("scripted_test.mjs")
 
     def test_the_declarations_follow_the_type_of_a_codec(self):
         printed = run(TOOLS / "node_modules/.bin/tsc", "--noEmit", "--strict", "--types", "node", "--module",
                       "nodenext", "--lib", "es2023", "--skipLibCheck", "generics.mts",
-                      folder=self.project_with("generics.mts"))
+                      folder=self.project_with(HERE / "javascript/generics.mts"))
         self.assertEqual(printed, "")
 
     def test_vitest_resets_between_tests(self):
         printed = run(TOOLS / "node_modules/.bin/vitest", "run", "--testTimeout=0", "--hookTimeout=0",
-                      folder=self.project_with("reset.test.mjs"), RINGLEADER_BIN=BIN, NO_COLOR="1")
+                      folder=self.project_with(TOOLS / "reset.test.mjs"), RINGLEADER_BIN=BIN, NO_COLOR="1")
         self.assertIn("3 passed", printed)
 
     def test_the_examples_run_from_a_built_file_and_from_a_git_url(self):

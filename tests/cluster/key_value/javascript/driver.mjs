@@ -67,7 +67,8 @@ function withoutLifetimes(delivered) {
 
 /** @type {(command: any, signal: AbortSignal) => Record<string, () => any>} */
 function callsOf(command, signal) {
-  const { id, on, name, key, value, prefix, ttl: ttlMs, term: termMs, credentials, after, limit, ordered, history } = command;
+  const { id, on, name, key, value, prefix, ttl: ttlMs, term: termMs, credentials } = command;
+  const { after, limit, ordered, history, must_exist: mustExist } = command;
   const [target, ifVersion] = [objects.get(on), command.if_version && BigInt(command.if_version)];
   const note = (/** @type {unknown} */ error) => reports.get(id)?.push(kindOf(error));
   const held = (/** @type {import("ringleader").KeptKey} */ claim) => {
@@ -85,7 +86,7 @@ function callsOf(command, signal) {
         credentials: credentials && { accessKeyId: credentials[0], secretAccessKey: credentials[1] },
       }),
     cancel: () => controllers.get(on)?.abort(),
-    bucket: () => target.bucket(name, { ordered, history, mustExist: command.must_exist, codec: command.codec && JSON }),
+    bucket: () => target.bucket(name, { ordered, history, mustExist, codec: command.codec && JSON }),
     get: () => target.get(key),
     get_and_spoil: async () => {
       (await target.get(key)).value.spoiled = true;

@@ -9,7 +9,7 @@ const bytes = await kv.bucket("services", { history: true });
 const json = await kv.bucket("services", { codec: JSON });
 after(() => kv.close());
 
-/** @type {(read: () => Promise<any>, client?: import("ringleader").Client) => Promise<any>} Resolves to its first hit. */
+/** @param {() => Promise<any>} read Resolves to the result of its first hit. */
 async function hitOf(read, client = kv) {
   for (const { hits } = client.cacheStatistics(); ; ) {
     const result = await read();
