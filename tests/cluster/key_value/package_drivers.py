@@ -82,7 +82,7 @@ class Driver:
         for answer in map(json.loads, self.process.stdout):
             future = self._open.pop(answer["id"]).answer
             if "error" in answer:
-                future.set_exception(Failure(answer["error"], answer["message"], answer.get("bucket"), answer.get("key")))
+                future.set_exception(Failure(*map(answer.get, ("error", "message", "bucket", "key"))))
             else:
                 future.set_result(answer.get("result"))
         for remote in list(self._open.values()):

@@ -36,8 +36,8 @@ class Coding:
         try:
             return data if self._codec is None else self._codec.loads(data)
         except Exception as error:
-            raise CodecError(f"the codec cannot read the key {key!r} of the bucket {self._bucket!r}; replace its value, "
-                             f"or open the bucket without the codec: {error!r}", self._bucket, key) from error
+            raise CodecError(f"the codec cannot read the key {key!r} of the bucket {self._bucket!r}; replace its "
+                             f"value, or open the bucket without the codec: {error!r}", self._bucket, key) from error
 
     def decode_found(self, key: str, found: Value[bytes] | None) -> Value[Any] | None:
         if self.is_raw or found is None:

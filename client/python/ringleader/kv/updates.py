@@ -42,10 +42,10 @@ def update(self: AnyBucket, key: str, function: Callable[[Any], Any], ttl: Durat
             yield from _give_up(self, key, ticket)
             raise
         response = yield from self._call("Update", key=key, if_version=found.version if found else 0, ttl_ms=ttl_ms,
-                                         ticket=ticket, **({"remove": True} if data is None else {"value": data}))
+                                         ticket=ticket, value=data, remove=True if data is None else None)
         if response.applied:
             return data if coding.is_raw else new
         found, ticket = value_of(response.current), response.ticket
     yield from _give_up(self, key, ticket)
-    raise ConditionFailedError(f"the key {key!r} of the bucket {self.name!r} has changed during each of {_RUNS_MAX} runs "
-                               "of the function; make the function take less than a second", self.name, key)
+    raise ConditionFailedError(f"the key {key!r} of the bucket {self.name!r} has changed during each of {_RUNS_MAX} "
+                               "runs of the function; make the function take less than a second", self.name, key)

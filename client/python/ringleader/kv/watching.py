@@ -151,7 +151,8 @@ class PrefixFollower(Follower[PrefixState[Any]]):
 def follow_key(connection: Connection, bucket: str, coding: Coding, key: str,
                on_status: OnStatus | None) -> Follower[Value[Any] | None]:
     request = messages.WatchRequest(bucket=bucket, key=key, heartbeats=True)
-    return StateFollower(connection, "Watch", request, on_status, lambda state: coding.decode_found(key, value_of(state)))
+    return StateFollower(connection, "Watch", request, on_status,
+                         lambda state: coding.decode_found(key, value_of(state)))
 
 
 def follow_lock(connection: Connection, name: str, table: str, on_status: OnStatus | None) -> Follower[Holder | None]:
