@@ -37,9 +37,10 @@ def start(work: Callable[..., None], *arguments: object) -> threading.Thread:
 class Worker:
     def __init__(self, addresses: str, number: str) -> None:
         self.id, self.stopped, self.kv = number, threading.Event(), ringleader.connect(addresses, cache=True)
-        while not hasattr(self, "ordered"):
+        while not hasattr(self, "services"):
             with contextlib.suppress(UnavailableError):
-                self.hashed, self.ordered = self.kv.bucket("checked"), self.kv.bucket("ordered", ordered=True)
+                self.hashed, self.pairs = self.kv.bucket("checked"), self.kv.bucket("pairs")
+                self.services = self.kv.bucket("services", history=True)
 
     def record(self, kind: str, number: int, at: int | None = None) -> None:
         os.write(1, f"{kind} {self.id} {number} {at or now()}\n".encode())
@@ -61,14 +62,14 @@ class Worker:
     def increment(self) -> None:
         self.record("i", 0)
         try:
-            self.record("I", self.ordered.increment("sum"))
+            self.record("I", self.pairs.increment("sum"))
         except ConditionFailedError:
             self.record("j", 0)
 
     def write_pair(self) -> None:
-        value, version = self.ordered.get("pair/a") or (b"0", 0)
+        value, version = self.pairs.get("pair/a") or (b"0", 0)
         text = str(int(value) + 1)
-        self.ordered.transaction().if_version("pair/a", version).put("pair/a", text).put("pair/z", text).commit()
+        self.pairs.transaction().if_version("pair/a", version).put("pair/a", text).put("pair/z", text).commit()
         self.record("P", int(text))
 
     def record_pair(self, kind: str, values: Mapping[str, bytes], at: int) -> None:
@@ -77,9 +78,9 @@ class Worker:
 
     def read_pair(self) -> None:
         began = now()
-        self.record_pair("e", self.ordered.entries("pair/"), began)
+        self.record_pair("e", self.pairs.entries("pair/"), began)
         began = now()
-        self.record("e", int((self.ordered.get("pair/z") or (b"0",))[0]), began)
+        self.record("e", int((self.pairs.get("pair/z") or (b"0",))[0]), began)
 
     def hold(self) -> None:
         """Writes once more after a loss, as a holder does that was paused before its write."""
@@ -106,13 +107,27 @@ class Worker:
         for each in writes:
             each.result()
 
+    def report(self, kind: str, *values: bytes | None) -> None:
+        words = ["services", kind, self.id, *("-" if value is None else value.decode() for value in values)]
+        os.write(1, f"{' '.join(words)}\n".encode())
+
+    def update(self) -> None:
+        self.report("began")
+        self.report("updated", self.services.update("sum", lambda old: str(int(old or 0) + 1)))
+
+    def follow_changes(self) -> None:
+        for batch in self.services.changes(""):
+            for change in batch.changes:
+                if change.key == "sum":
+                    self.report("change", change.old_value, change.value)
+
     def watch_counter(self, kind: str, pause_s: float) -> None:
         for state in self.hashed.watch("counter"):
             self.record(kind, int(state.value) if state else 0)
             time.sleep(pause_s)
 
     def watch_pair(self) -> None:
-        for state in self.ordered.watch_prefix("pair/"):
+        for state in self.pairs.watch_prefix("pair/"):
             self.record_pair("p", state.values, now())
 
 
@@ -121,8 +136,9 @@ def main() -> None:
     start(worker.watch_counter, "k", 0.3)
     start(worker.watch_counter, "q", 0)
     start(worker.watch_pair)
+    start(worker.follow_changes)
     pauses_max_s = {worker.compare_and_set: 2, worker.increment: 3, worker.write_pair: 4, worker.read_pair: 0.2,
-                    worker.hold: 0.2}
+                    worker.hold: 0.2, worker.update: 0.8}
     loops = [start(worker.repeat, *step) for step in pauses_max_s.items()]
     sys.stdin.read()
     worker.stopped.set()

@@ -3,7 +3,7 @@
 Four workers run beside each process of clients, and share its faults. One uses the C++ library with stepping clocks.
 The others use the packages of Python, Go and JavaScript with the cache, through the gateways in the coordinators. All
 use the same lock and keys. The faults aim at the lock's holder. A worker that is killed while it waits stays in the
-lock's queue.
+lock's queue. The packages' workers also update a sum and follow its feed (nemesis_services.py).
 """
 
 import collections
@@ -20,12 +20,14 @@ from pathlib import Path
 from cluster import BIN, ROOT, await_true
 from nemesis_faults import CLIENT_PROCESSES
 from nemesis_gateways import HEAL_SECONDS
+from nemesis_services import violation_of_services
 from network import NetworkCluster
 from suite import install_requirements
 from toolchains import OUTPUT, go
 
 WORKER = f"{BIN}/key-value-worker"
 SOURCES = Path(ROOT, "tests/cluster/key_value")
+MARKS = ("idle", "services")  # The checker in C++ does not read these lines.
 
 
 @functools.cache
@@ -95,14 +97,14 @@ class KeyValueLoad:
             code = process.poll()
             assert code is None, f"a key-value worker in {self.languages[number]} ended with {code}"
 
-    def lines(self, are_last: bool = False) -> list[str]:
-        """Returns the events, or the last lines of the idle workers. Leaves out a line that is still being written."""
+    def lines(self, mark: str = "") -> list[str]:
+        """Returns the lines that begin with one of MARKS, or else the events. Leaves out an unfinished line."""
         return [line for file in self.files for line in file.read_text().split("\n")[:-1]
-                if line.startswith("idle") == are_last]
+                if (line.startswith(mark) if mark else not line.startswith(MARKS))]
 
     def hits(self, language: str) -> int:
         """Returns the cache hits of the idle workers. Those in C++ report none."""
-        reports = [line.split() for line in self.lines(are_last=True) if " " in line]
+        reports = [line.split() for line in self.lines("idle") if " " in line]
         return sum(int(hits) for _, worker, hits in reports if self.languages[int(worker)] == language)
 
     def counts(self, language: str = "") -> collections.Counter[str]:
@@ -119,11 +121,19 @@ class KeyValueLoad:
 
     def violation(self) -> str:
         counter = self.cluster.ringctl("kv", "get", "checked", "counter").stdout
-        finals = [f"{kind} 0 {self.cluster.ringctl('kv', 'get', 'ordered', key, check=False).stdout or 0} 0"
+        finals = [f"{kind} 0 {self.cluster.ringctl('kv', 'get', 'pairs', key, check=False).stdout or 0} 0"
                   for kind, key in (("S", "sum"), ("Z", "pair/z"))]
         result = subprocess.run([WORKER, "check", counter, *map(str, self.running())], capture_output=True,
                                 text=True, input="\n".join(self.lines() + finals))
         return result.stdout or (f"the checker ended with {result.returncode}" if result.returncode else "")
+
+    def services_violation(self) -> str:
+        final = int(self.cluster.ringctl("kv", "get", "services", "sum", check=False).stdout or 0)
+        followers = [number for number in self.running() if self.languages[number] != "C++"]
+        return violation_of_services(self.lines("services"), final, followers)
+
+    def updates(self, language: str) -> int:
+        return sum(self.languages[int(line.split()[2])] == language for line in self.lines("services updated"))
 
     def finish(self) -> list[str]:
         """Returns what was wrong. The cluster has healed."""
@@ -134,10 +144,11 @@ class KeyValueLoad:
             for process in self.running().values():
                 assert process.stdin is not None
                 process.stdin.close()
-            await_true(HEAL_SECONDS, lambda: len(self.lines(are_last=True)) == len(self.running()),
+            await_true(HEAL_SECONDS, lambda: len(self.lines("idle")) == len(self.running()),
                        lambda: "a worker is busy")
             await_true(HEAL_SECONDS, lambda: not self.violation().startswith("last value"), self.violation, every=1)
             assert not (violation := self.violation()), violation
+            await_true(HEAL_SECONDS, lambda: not self.services_violation(), self.services_violation, every=1)
         except AssertionError as error:
             return [f"key-value: {error}"]
         failures = []
@@ -146,7 +157,10 @@ class KeyValueLoad:
             print(f"key-value in {language}: {counts['a']} locks acquired, {counts['l']} lost, "
                   f"{counts['f']} fenced writes, {counts['+'] + counts['I']} increments, {counts['P']} transactions, "
                   f"{counts['k'] + counts['q'] + counts['p']} values watched, {counts['e']} checked reads"
-                  + (f", {self.hits(language)} hits" if language != "C++" else ""), flush=True)
+                  + (f", {self.hits(language)} hits, {self.updates(language)} updates" if language != "C++" else ""),
+                  flush=True)
+            if language != "C++" and not self.updates(language):
+                failures.append(f"key-value: no update has succeeded in {language}")
             if language != "C++" and not self.hits(language):
                 failures.append(f"key-value: no read was a hit in {language}")
             if not all(counts[kind] for kind in "aIP"):
