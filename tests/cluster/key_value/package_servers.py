@@ -131,7 +131,7 @@ class Calls(ServedScenario):
         self.bucket.commit(steps=[["if_held", first.number], ["put", "k", "first"]])
         first.release()
         self.assertGreater(int(second.wait().token()), int(first.token()))
-        with self.fails("ConditionFailed"):
+        with self.fails("FenceLost"):
             self.bucket.commit(steps=[["if_held", first.number], ["put", "k", "late"]])
 
     def test_the_server_counts_a_broken_lock_and_its_takeover(self) -> None:

@@ -10,6 +10,7 @@ from python_client import WAIT_S, until
 import hpack
 import ringleader
 from ringleader.kv import headers, holding, tasks, watching
+from ringleader.kv.codecs import Coding
 from ringleader.kv.v1 import kv_pb2 as kv
 from ringleader.kv.values import Snapshot
 from scripted_server import OFFER, SILENCE, Scripted
@@ -47,7 +48,7 @@ class WireTest(ScriptedTest):
 class WatchTest(ScriptedTest):
     def test_a_slow_loop_gets_exactly_the_changed_keys(self):
         self.enterContext(mock.patch.object(watching, "_CHANGES_MAX", 5))
-        follower = watching.PrefixFollower(self.connect()._connection, "b", "", None)
+        follower = watching.PrefixFollower(self.connect()._connection, "b", Coding("b", None), "", None)
         chance, model, delivered = random.Random(1), {"first": b""}, {}
         follower.apply(kv.WatchPrefixResponse(reset=True, entries=[kv.Entry(key="first")]))
         for _ in range(3000):
