@@ -4,6 +4,7 @@ import functools
 import json
 import os
 import signal
+import time
 import urllib.request
 from collections.abc import Callable
 from pathlib import Path
@@ -190,7 +191,9 @@ class Caching(ServedScenario):
         # Without the table's expiry, no node deletes the item, so no invalidation can end the hits.
         self.server.call("UpdateTimeToLive", TableName=self.name,
                          TimeToLiveSpecification={"AttributeName": "expires", "Enabled": False})
-        self.bucket.touch(key="k", ttl=1500)
+        self.server.call("UpdateItem", TableName=self.name, Key={"bucket": {"S": "keys"}, "key": {"S": "k"}},
+                         UpdateExpression="SET expires = :end",
+                         ExpressionAttributeValues={":end": {"N": f"{time.time() + 1.5:.3f}"}})
         while self.bucket.get(key="k"):
             self.assertLessEqual({read() for read in reads}, {"v", None})
         self.assertEqual([read() for read in reads], [None] * 3)
