@@ -4,6 +4,7 @@ import collections
 import json
 import os
 import random
+import signal
 import subprocess
 import sys
 import threading
@@ -99,3 +100,14 @@ class CatalogTest(unittest.TestCase):
             expected[product["category"]] += product["stock"]
         until(lambda: collections.Counter(second.request("GET", "stock")) == expected,
               lambda: f"{second.request('GET', 'stock')} instead of {expected}")
+
+    def test_the_totals_are_rebuilt_after_a_lost_position(self) -> None:
+        cluster = self.enterContext(Cluster(nodes=1, partitions=1, replicas=1))
+        for category in ("lamps", "chairs"):
+            service = Service(self, cluster)
+            service.request("PUT", "products/first", {"category": category, "stock": 3})
+            until(lambda: service.request("GET", "stock") == {category: 3}, service.log.read_text)
+            service.process.send_signal(signal.SIGINT)
+            self.assertEqual(service.process.wait(WAIT_S), 0)
+            cluster.ringctl("table", "delete", "products")
+            until(lambda: "products" not in cluster.ringctl("table", "list").stdout)
