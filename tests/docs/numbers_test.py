@@ -80,10 +80,14 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
     ],
     "key-value.md": [
         ("any bytes up to {}", "client/include/ringleader/bucket.h kValueBytesMax"),
-        ("Longest key | {} bytes | {}", *BUCKET_KEYS),
-        ("or fails. It refuses more than {}", "client/key_value/bucket_prefixes.cc kEntriesBytesMax"),
-        ("refuses more than {}", "client/key_value/bucket_prefixes.cc kEntriesBytesMax"),
-        ("That holds up to {} in C++", "client/protocol/cache_frames.h kCachedPageBytesMax"),
+        ("its keys have at most {} bytes", BUCKET_KEYS[1]),
+        ("It refuses more than {}", "client/key_value/bucket_prefixes.cc kEntriesBytesMax"),
+        ("for about {} and up to {} partitions", "tools/standalone/agent/bucket_reads.cc kAgentListBytesMax",
+         "client/key_value/prefixes/prefix_reader.h kCachedPartsMax"),
+        ("up to {} entries, and ends early after {}", "client/key_value/prefixes/prefix_pages.cc kPageEntriesMax",
+         "client/key_value/prefixes/prefix_pages.cc kPageEntriesBytes"),
+        ("After {} lost runs", "client/key_value/bucket_updates.cc kUpdateAttemptsMax"),
+        ("A batch has up to {} changes", "client/key_value/feed/change_follower.cc kBatchChangesMax"),
         ("deletes each {} keys", "client/key_value/bucket_items.h kTransactionKeysMax"),
         ("up to {} keys with up to {}", "client/key_value/bucket_items.h kTransactionKeysMax",
          f"{TRANSACTION} item_bytes_max"),
@@ -116,7 +120,7 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("{} partitions of {} hold", f"{METADATA} kPartitionsMax", "coordinator/placement/split_reasons.h bytes"),
     ],
     "../CHANGELOG.md": [
-        ("After {} failed attempts", "client/key_value/watches/watched_reads.h kTornReadsMax"),
+        ("After {} failed attempts", "client/key_value/watches/watched_reads.cc kTornReadsMax"),
     ],
 }
 

@@ -424,12 +424,12 @@ void ChangeFollower::Split(Shard& parent, const coordinator::v1::Split& split) {
   shards_.erase(at.id());
   if (at.next() != 0) at.set_next(std::max(at.next(), client::FirstSequenceAfter(split)));
   if (MUTANT("feed-children-lose-cursor")) at.clear_cursor();
-  at.set_id(at.first_token() < split.token() ? split.lower() : split.upper());
-  shards_[at.id()] = {at};
-  if (prefix_.is_ordered) return;
+  const bool is_in_lower = TokenOfOrderedKeys(position_) < split.token();
+  at.set_id(split.lower());
+  if (!prefix_.is_ordered || is_in_lower) shards_[at.id()] = {at};
   at.set_id(split.upper());
   at.set_first_token(split.token());
-  shards_[at.id()] = {at};
+  if (!prefix_.is_ordered || !is_in_lower) shards_[at.id()] = {at};
 }
 
 }  // namespace ringleader::key_value

@@ -44,6 +44,10 @@ absl::StatusOr<FeedPosition> ParsePosition(absl::string_view text, const BucketP
 }
 
 // The only shard of an ordered bucket is found by the token of its keys.
+model::Token TokenOfOrderedKeys(const FeedPosition& position) {
+  return model::TokenOfKey(position.table(), AttributeValue::String(kBucketPartitionValue));
+}
+
 FeedPosition FirstPosition(const BucketPrefix& prefix, const client::ClusterMap& map,
                            const model::TableSchema& table) {
   FeedPosition position;
@@ -51,12 +55,12 @@ FeedPosition FirstPosition(const BucketPrefix& prefix, const client::ClusterMap&
   position.set_table(table.id);
   position.set_stream(table.stream.id);
   position.set_subject(SubjectOfFeed(prefix));
-  const model::Token ordered =
-      model::TokenOfKey(table.id, AttributeValue::String(kBucketPartitionValue));
   for (const PrefixPart& part : prefix.Parts(map)) {
+    const coordinator::v1::Partition* const partition =
+        map.FindByToken(prefix.is_ordered ? TokenOfOrderedKeys(position) : part.first_token);
     FeedPosition::Shard& shard = *position.add_shards();
-    shard.set_first_token(prefix.is_ordered ? ordered : part.first_token);
-    shard.set_id(map.FindByToken(shard.first_token())->id());
+    shard.set_id(partition->id());
+    shard.set_first_token(partition->first_token());
   }
   return position;
 }

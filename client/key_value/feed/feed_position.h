@@ -20,6 +20,9 @@ std::string TextOfPosition(const FeedPosition& position);
 // Fails with kValidation if the text is damaged, or of another bucket or prefix.
 absl::StatusOr<FeedPosition> ParsePosition(absl::string_view text, const BucketPrefix& prefix);
 
+// Returns the token of all keys of an ordered bucket.
+model::Token TokenOfOrderedKeys(const FeedPosition& position);
+
 // Returns the position before the present entries. The table must have a stream.
 FeedPosition FirstPosition(const BucketPrefix& prefix, const client::ClusterMap& map,
                            const model::TableSchema& table);

@@ -78,7 +78,7 @@ data::v1::Request BucketPrefix::Query(uint64_t first_token) const {
   data::v1::Query& query = *request.mutable_query();
   query.set_consistency(data::v1::CONSISTENCY_LINEARIZABLE);
   query.mutable_prefix()->set_text(text);
-  query.mutable_prefix()->set_first_token(first_token);
+  if (!is_ordered) query.mutable_prefix()->set_first_token(first_token);
   return request;
 }
 

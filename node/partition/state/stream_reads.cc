@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "model/bucket_keys.h"
+#include "model/item_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
 #include "node/storage/index_records.h"
@@ -91,13 +91,11 @@ absl::StatusOr<uint64_t> FindTime(const data::v1::ReadChanges& read, uint64_t st
 // The table of an ordered bucket may have items with other partition keys.
 bool IsOfPrefix(const data::v1::ChangeRecord& record, const data::v1::ReadChanges& read) {
   if (!read.has_prefix()) return true;
-  const auto find = [&record](absl::string_view name) {
-    return client::FindEncodedAttribute(record.key(), name).value_or(std::nullopt);
-  };
-  const auto key = find(key_value::kBucketKey);
-  const auto partition = find(key_value::kBucketPartition);
-  return key.has_value() && key->is_string() && key->string().starts_with(read.prefix()) &&
-         (!partition.has_value() ||
+  const model::Item item = model::DecodeItem(record.key()).value_or(model::Item());
+  const model::AttributeValue* const key = item.Find(key_value::kBucketKey);
+  const model::AttributeValue* const partition = item.Find(key_value::kBucketPartition);
+  return key != nullptr && key->is_string() && key->string().starts_with(read.prefix()) &&
+         (partition == nullptr ||
           (partition->is_string() && partition->string() == key_value::kBucketPartitionValue));
 }
 
@@ -230,8 +228,8 @@ absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
   const uint64_t trimmed = std::clamp(mark, shard.after, shard.last);
   const bool is_at = read.start() == data::v1::ReadChanges::START_AT;
   // A recovery from lost replicas can take a log back behind a feed's position.
-  const bool is_ahead =
-      read.has_prefix() && read.sequence() > LastSequenceOf(state.applied_index()) + 1;
+  const bool is_ahead = read.has_prefix() && !shard.has_children() &&
+                        read.sequence() > LastSequenceOf(state.applied_index()) + 1;
   if (is_ahead || (is_at && trimmed > shard.after && read.sequence() <= trimmed)) {
     return ErrorResponse(data::v1::ERROR_TRIMMED,
                          "The stream no longer retains the records at this position");

@@ -640,7 +640,7 @@ TEST_F(KeyValueTest, AnOperatorSeesTheQueueAndBreaksALock) {
   ExpectError(locks.Break("free"), ErrorKind::kConditionFailed, "nobody holds it");
   EXPECT_SUCCESS(locks.Break("a", {.token = hung.token()}));
   ExpectError(bucket_.NewTransaction().Add(hung.Check()).Put("a", "").Commit(),
-              ErrorKind::kConditionFailed, "an item of " + name_ + "-locks");
+              ErrorKind::kConditionFailed, "the lock a is not held any more");
   const LockState broken = locks.Inspect("a").value();
   EXPECT_TRUE(broken.is_broken && !broken.holder && broken.token > hung.token());
   EXPECT_FALSE(waiting.is_ready());

@@ -21,7 +21,7 @@ DENIAL = {"Effect": "Deny", "Action": "*", "Resource": "*",
 class PrefixRightsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(nodes=1, partitions=3, replicas=1, secure=True))
+        cls.cluster = cls.enterClassContext(Cluster(nodes=1, partitions=4, replicas=1, secure=True))
 
     def connect(self, credentials, cache=False):
         return self.enterContext(ringleader.connect(

@@ -20,6 +20,7 @@ class PrefixServersTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(nodes=2, replicas=1, partitions=4))
+        cls.cluster.await_even(nodes=2, replicas=4)
         cls.gateway = Gateway(cls.cluster, "gateway", "--memory", "256MiB").start()
 
     def connect(self, **options):

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "client/calls/errors.h"
 
 namespace ringleader::simulation {
@@ -153,7 +154,12 @@ void PrefixChecker::Apply(const BucketChange& change) {
       return chain->Follows(change.key, *change.old_value, change.value);
     });
   }
-  if (!is_next) truth_.violation("feeds: a change of " + change.key + " is missing or repeated");
+  if (!is_next) {
+    truth_.violation(absl::StrCat("feeds: a change of ", change.key,
+                                  " is missing or repeated: ", old.empty() ? "none" : old.mapped(),
+                                  " was followed by ", change.old_value.value_or("none"), " -> ",
+                                  change.value.value_or("none")));
+  }
   if (change.value.has_value()) view_.values[change.key] = *change.value;
 }
 
