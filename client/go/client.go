@@ -143,7 +143,7 @@ func read[In, Out any](ctx context.Context, c *Client, operation byte, input *In
 		credentials, _ := c.provider.Retrieve(ctx)
 		kept, granted, obstacle := cache.find(buffer, known, grantKey{c.origin, keysOf(credentials)})
 		if reason = obstacle; reason == "" {
-			cache.counters.CountHit(buffer.stripe)
+			cache.counters.Hits.Count(buffer.stripe)
 			output := new(Out)
 			(&copier{room: kept.counts}).copyValue(reflect.ValueOf(output).Elem(), kept.output)
 			*metadataOf(output) = hitMetadata(ctx, granted.endpoint, kept.bodyBytes)

@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"iter"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+	"ringleader.invalid/ringleader.git/client/go/internal/agent"
 	"ringleader.invalid/ringleader.git/client/go/kv/kvpb"
 )
 
@@ -15,32 +16,46 @@ type Bucket struct {
 	client    *Client
 	name      string
 	isOrdered bool
+	reads     *agent.BucketReads // nil without the cache
 }
 
-// Entry is the state of a key.
-type Entry struct {
-	Found   bool
-	Value   []byte
-	Version uint64 // for IfVersion; 0 if the key is missing
+// TypedEntry is the state of a key.
+type TypedEntry[T any] struct {
+	Found     bool
+	Value     T
+	Version   uint64    // for IfVersion; 0 if the key is missing
+	ExpiresAt time.Time // by the cluster's clock; zero without a lifetime
+}
+
+// Entry is the state of a key in a bucket of bytes.
+type Entry = TypedEntry[[]byte]
+
+func expiryOf(ms int64) time.Time {
+	if ms == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(ms)
 }
 
 func entryOf(value *kvpb.Value) Entry {
-	return Entry{Found: value.GetFound(), Value: value.GetValue(), Version: value.GetVersion()}
+	return Entry{value.GetFound(), value.GetValue(), value.GetVersion(), expiryOf(value.GetExpiresAtMs())}
 }
 
 // copyOf is for a cached value, because the program may change the bytes that it gets.
 func copyOf(value *kvpb.Value) Entry {
-	return Entry{Found: value.Found, Value: bytes.Clone(value.Value), Version: value.Version}
+	return Entry{value.Found, bytes.Clone(value.Value), value.Version, expiryOf(value.ExpiresAtMs)}
 }
 
-// BucketOption is Ordered or MustExist.
+// BucketOption is Ordered, MustExist or History.
 type BucketOption int
 
 const (
-	// Ordered requires a bucket that keeps its keys sorted. Otherwise either kind opens, and a new one is hashed.
+	// Ordered places all keys of a new bucket in one partition. An existing bucket opens as it is.
 	Ordered BucketOption = iota + 1
 	// MustExist returns ErrNotFound instead of creating the bucket.
 	MustExist
+	// History turns on the record of changes that Changes needs, which keeps each change for 24 hours.
+	History
 )
 
 // Bucket opens a bucket, and creates it if it is missing.
@@ -49,17 +64,22 @@ func (c *Client) Bucket(ctx context.Context, name string, options ...BucketOptio
 	for _, option := range options {
 		request.Ordered = request.Ordered || option == Ordered
 		request.MustExist = request.MustExist || option == MustExist
+		request.History = request.History || option == History
 	}
 	if err := c.call(ctx, kvpb.KeyValue_OpenBucket_FullMethodName, request, response); err != nil {
 		return nil, err
 	}
-	return &Bucket{client: c, name: name, isOrdered: response.Ordered}, nil
+	if request.History && !response.History {
+		return nil, failure(errUnexpected, "the server has not turned on the history of %q, because it is of release 0.13 "+
+			"or earlier; upgrade the cluster", name)
+	}
+	return &Bucket{client: c, name: name, isOrdered: response.Ordered, reads: c.cache.readsOf(name)}, nil
 }
 
 // Name returns the name of the bucket, which is also that of its table.
 func (b *Bucket) Name() string { return b.name }
 
-// IsOrdered reports whether the bucket keeps its keys sorted.
+// IsOrdered reports whether all keys of the bucket are in one partition.
 func (b *Bucket) IsOrdered() bool { return b.isOrdered }
 
 // PutOption is a TTL, an IfVersion or IfAbsent.
@@ -112,7 +132,7 @@ func milliseconds(span time.Duration) int64 {
 
 // Get returns the state of a key. A missing key is not an error.
 func (b *Bucket) Get(ctx context.Context, key string) (Entry, error) {
-	if kept := b.client.cache.read(ctx, cachedGet, b.name, key); kept != nil {
+	if kept := b.client.cache.read(ctx, cachedGet, b, key); kept != nil {
 		return copyOf(kept.(*kvpb.Value)), nil
 	}
 	value := &kvpb.Value{}
@@ -124,7 +144,7 @@ func (b *Bucket) Get(ctx context.Context, key string) (Entry, error) {
 func (b *Bucket) BatchGet(ctx context.Context, keys ...string) ([]Entry, error) {
 	request, response := &kvpb.BatchGetRequest{Bucket: b.name, Keys: keys}, &kvpb.BatchGetResponse{}
 	convert := entryOf
-	if kept := b.client.cache.read(ctx, cachedBatchGet, b.name, keys...); kept != nil {
+	if kept := b.client.cache.read(ctx, cachedBatchGet, b, keys...); kept != nil {
 		response, convert = kept.(*kvpb.BatchGetResponse), copyOf
 	} else if err := b.client.call(ctx, kvpb.KeyValue_BatchGet_FullMethodName, request, response); err != nil {
 		return nil, err
@@ -136,7 +156,7 @@ func (b *Bucket) BatchGet(ctx context.Context, keys ...string) ([]Entry, error) 
 	return entries, nil
 }
 
-// Put replaces the value and its lifetime. It returns ErrConditionFailed if a condition does not hold.
+// Put replaces the value and its lifetime. It returns a ConditionError if a condition does not hold.
 func (b *Bucket) Put(ctx context.Context, key string, value []byte, options ...PutOption) error {
 	request := &kvpb.PutRequest{Bucket: b.name, Key: key, Value: value, Call: newCall()}
 	for _, option := range options {
@@ -144,7 +164,16 @@ func (b *Bucket) Put(ctx context.Context, key string, value []byte, options ...P
 			return err
 		}
 	}
-	return b.client.call(ctx, kvpb.KeyValue_Put_FullMethodName, request, &kvpb.Done{})
+	return b.write(ctx, kvpb.KeyValue_Put_FullMethodName, key, request)
+}
+
+// write makes a call whose conditions all concern one key.
+func (b *Bucket) write(ctx context.Context, method, key string, request proto.Message) error {
+	err := b.client.call(ctx, method, request, &kvpb.Done{})
+	if errors.Is(err, ErrConditionFailed) {
+		return &ConditionError{Bucket: b.name, Key: key, cause: err}
+	}
+	return err
 }
 
 // Delete deletes the key. Without a condition, it also succeeds if the key is missing.
@@ -155,29 +184,41 @@ func (b *Bucket) Delete(ctx context.Context, key string, condition ...IfVersion)
 	} else if len(condition) == 1 {
 		request.Condition = &kvpb.DeleteRequest_IfVersion{IfVersion: uint64(condition[0])}
 	}
-	return b.client.call(ctx, kvpb.KeyValue_Delete_FullMethodName, request, &kvpb.Done{})
+	return b.write(ctx, kvpb.KeyValue_Delete_FullMethodName, key, request)
 }
 
 // Increment adds to a decimal integer, and returns the sum. The key gets the TTL only if it has no lifetime.
 func (b *Bucket) Increment(ctx context.Context, key string, by int64, ttl ...TTL) (int64, error) {
+	counter, err := b.IncrementCounter(ctx, key, by, ttl...)
+	return counter.Value, err
+}
+
+// Counter is the state of a key after an increment.
+type Counter struct {
+	Value     int64
+	ExpiresAt time.Time // as in Entry
+}
+
+// IncrementCounter is like Increment, and also returns when the counter expires.
+func (b *Bucket) IncrementCounter(ctx context.Context, key string, by int64, ttl ...TTL) (Counter, error) {
 	ttlMs, err := lifetimeMs(ttl)
 	if err != nil {
-		return 0, err
+		return Counter{}, err
 	}
 	request := &kvpb.IncrementRequest{Bucket: b.name, Key: key, By: &by, TtlMs: ttlMs, Call: newCall()}
 	response := &kvpb.IncrementResponse{}
 	err = b.client.call(ctx, kvpb.KeyValue_Increment_FullMethodName, request, response)
-	return response.Value, err
+	return Counter{response.Value, expiryOf(response.ExpiresAtMs)}, err
 }
 
-// Touch gives the value a new lifetime. It returns ErrConditionFailed if the key is missing.
+// Touch gives the value a new lifetime. It returns a ConditionError if the key is missing.
 func (b *Bucket) Touch(ctx context.Context, key string, ttl ...TTL) error {
 	ttlMs, err := lifetimeMs(ttl)
 	if err != nil {
 		return err
 	}
 	request := &kvpb.TouchRequest{Bucket: b.name, Key: key, TtlMs: ttlMs, Call: newCall()}
-	return b.client.call(ctx, kvpb.KeyValue_Touch_FullMethodName, request, &kvpb.Done{})
+	return b.write(ctx, kvpb.KeyValue_Touch_FullMethodName, key, request)
 }
 
 // BatchWrite applies up to 100 independent writes. After ErrUnknownOutcome, any of them may have been applied.
@@ -194,70 +235,4 @@ func (b *Bucket) BatchWrite(ctx context.Context, puts map[string][]byte, deletes
 		request.Writes = append(request.Writes, &kvpb.Write{Key: key, Remove: true})
 	}
 	return b.client.call(ctx, kvpb.KeyValue_BatchWrite_FullMethodName, request, &kvpb.Done{})
-}
-
-// scan reads a prefix page by page, until `visit` returns false.
-func (b *Bucket) scan(ctx context.Context, prefix string, keysOnly bool, visit func(*kvpb.Entry) bool) error {
-	request := &kvpb.ListRequest{Bucket: b.name, Prefix: prefix, KeysOnly: keysOnly}
-	for {
-		page := &kvpb.ListResponse{}
-		if err := b.client.call(ctx, kvpb.KeyValue_List_FullMethodName, request, page); err != nil {
-			return err
-		}
-		for _, entry := range page.Entries {
-			if !visit(entry) {
-				return nil
-			}
-		}
-		if request.PageToken = page.NextPageToken; request.PageToken == "" {
-			return nil
-		}
-	}
-}
-
-// List yields the keys of a prefix, which it reads page by page. An ordered bucket sorts them. An error ends the loop.
-func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
-		if err := b.scan(ctx, prefix, true, func(entry *kvpb.Entry) bool { return yield(entry.Key, nil) }); err != nil {
-			yield("", err)
-		}
-	}
-}
-
-// Entries returns the keys of a prefix with their values, as one state. That may fail in a busy hashed bucket.
-func (b *Bucket) Entries(ctx context.Context, prefix string) (map[string][]byte, error) {
-	found := map[string][]byte{}
-	if kept := b.client.cache.read(ctx, cachedList, b.name, prefix); kept != nil {
-		for _, entry := range kept.(*kvpb.ListResponse).Entries {
-			found[entry.Key] = bytes.Clone(entry.Value)
-		}
-		return found, nil
-	}
-	err := b.scan(ctx, prefix, false, func(entry *kvpb.Entry) bool {
-		found[entry.Key] = entry.Value
-		return true
-	})
-	if err != nil {
-		return nil, err
-	}
-	return found, nil
-}
-
-// DeletePrefix deletes the keys of a prefix that is not empty, and returns their number. It is not atomic. It is never
-// retried, because a second attempt would also delete newer keys. Without a deadline, it waits up to 10 minutes.
-func (b *Bucket) DeletePrefix(ctx context.Context, prefix string) (uint64, error) {
-	// This call finds a live server for the one attempt.
-	if _, err := b.client.Bucket(ctx, b.name, MustExist); err != nil {
-		return 0, err
-	}
-	timeout := 10 * time.Minute
-	if _, hasDeadline := ctx.Deadline(); hasDeadline {
-		timeout = 0
-	}
-	request, response := &kvpb.DeletePrefixRequest{Bucket: b.name, Prefix: prefix}, &kvpb.DeletePrefixResponse{}
-	err := b.client.send(ctx, kvpb.KeyValue_DeletePrefix_FullMethodName, request, response, 0, timeout)
-	if errors.Is(err, ErrUnavailable) || errors.Is(err, errUnexpected) {
-		err = withEnd(ctx, unknownOutcome(err))
-	}
-	return response.Deleted, err
 }

@@ -74,7 +74,8 @@ type cache struct {
 
 func newCache(servers *servers, options Options) (*cache, error) {
 	c := &cache{patience: cmp.Or(options.Timeout, defaultTimeout) / 3, settings: agent.Settings{
-		Coordinators: servers.addresses, BytesMax: options.CacheBytes, Agent: options.Agent, Program: options.Program}}
+		Coordinators: servers.addresses, BytesMax: options.CacheBytes, Agent: options.Agent, Program: options.Program,
+		ClientName: options.Name}}
 	if err := c.settings.Check("CacheBytes"); err != nil {
 		return nil, failure(ErrInvalid, "%v", err)
 	}
@@ -83,9 +84,17 @@ func newCache(servers *servers, options Options) (*cache, error) {
 	}
 	c.caller = &Client{servers: servers, cache: c}
 	c.results.BytesMax, c.counters.Logger = c.settings.BytesMax/2, options.Logger
+	c.counters.Service = agent.ClientName(options.Name)
 	c.cluster.Store(&cluster{mark: "?"})
 	c.grant.Store(&grant{})
 	return c, nil
+}
+
+func (c *cache) readsOf(bucket string) *agent.BucketReads {
+	if c == nil {
+		return nil
+	}
+	return c.counters.ReadsOf(bucket)
 }
 
 func (c *cache) close() {
@@ -167,7 +176,7 @@ var (
 
 // read returns a response that the caller must not change, or nil if a server must answer. The subjects are the keys or
 // the prefix.
-func (c *cache) read(ctx context.Context, method *cachedRead, bucket string, subjects ...string) proto.Message {
+func (c *cache) read(ctx context.Context, method *cachedRead, bucket *Bucket, subjects ...string) proto.Message {
 	if c == nil || ctx.Err() != nil {
 		return nil
 	}
@@ -176,12 +185,13 @@ func (c *cache) read(ctx context.Context, method *cachedRead, bucket string, sub
 		found, err := security.keys.Retrieve(ctx)
 		if keys = (agent.Keys{ID: found.AccessKeyID, Secret: found.SecretAccessKey, Token: found.SessionToken}); err != nil {
 			c.counters.Count("credentials_refused", "", false)
+			bucket.reads.Misses.Add(1)
 			return nil
 		}
 	}
 	key := keyBuffers.Get().(*keyBuffer)
 	defer keyBuffers.Put(key)
-	key.bytes = appendCounted(append(key.bytes[:agent.ScopeBytes], method.operation...), bucket)
+	key.bytes = appendCounted(append(key.bytes[:agent.ScopeBytes], method.operation...), bucket.name)
 	for _, subject := range subjects {
 		key.bytes = appendCounted(key.bytes, subject)
 	}
@@ -189,12 +199,13 @@ func (c *cache) read(ctx context.Context, method *cachedRead, bucket string, sub
 	if bound != nil && granted.Bound == bound && granted.keys == keys {
 		var kept *agent.Result[proto.Message]
 		if kept, reason = c.results.Find(key.bytes, &granted.Grant); kept != nil {
-			c.counters.CountHit(key.stripe)
+			bucket.reads.Hits.Count(key.stripe)
 			return kept.Value
 		}
 	}
+	bucket.reads.Misses.Add(1)
 	// The agent reads all three requests in this form.
-	request := &kvpb.BatchGetRequest{Bucket: bucket, Keys: slices.Clone(subjects)}
+	request := &kvpb.BatchGetRequest{Bucket: bucket.name, Keys: slices.Clone(subjects)}
 	return c.fetch(ctx, method, request, key.bytes, bound, keys, reason)
 }
 

@@ -117,7 +117,7 @@ func (c *Client) callWithin(ctx context.Context, method string, request, respons
 			if left = time.Until(deadline); left > 0 && ctx.Err() == nil {
 				continue
 			}
-			err = fmt.Errorf("no server has answered in time; the last attempt was %w", err)
+			err = timedOut(err)
 		}
 		// A refusal says nothing about the earlier attempts, and an unexpected status nothing about this one.
 		if write != nil && (number > 1 || errors.Is(err, ErrUnavailable) || errors.Is(err, errUnexpected)) {

@@ -14,13 +14,13 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"ringleader.invalid/ringleader.git/client/go/internal/agent"
 )
 
 const defaultTimeout = 10 * time.Second
@@ -41,7 +41,8 @@ type Options struct {
 	// Credentials supplies the access key before each attempt, so it should cache. Those of an aws.Config do. The
 	// default is AWS_ACCESS_KEY_ID, and then the keys of the AWS profile.
 	Credentials aws.CredentialsProvider
-	// Name is the name of this client in `ringctl locks`. The default is the program's name and its host.
+	// Name is the name of this client in `ringctl` and in its metrics. The default is RINGLEADER_CLIENT_NAME, and then the
+	// program's name and its host.
 	Name string
 	// Cache makes repeated calls of Get, BatchGet and Entries come from memory. Their results are never stale.
 	Cache bool
@@ -90,9 +91,8 @@ func Connect(options Options) (*Client, error) {
 		}
 		trimmed = append(trimmed, address)
 	}
-	host, _ := os.Hostname()
 	c := &Client{servers: newServers(trimmed, security), timeout: cmp.Or(options.Timeout, defaultTimeout),
-		name: cmp.Or(options.Name, filepath.Base(os.Args[0])+"@"+host)}
+		name: agent.ClientName(options.Name)}
 	c.life, c.end = context.WithCancelCause(context.Background())
 	if options.Cache {
 		if c.cache, err = newCache(c.servers, options); err != nil {

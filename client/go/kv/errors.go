@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -15,6 +16,11 @@ var (
 	ErrInvalid = errors.New("invalid call")
 	// ErrConditionFailed means that a condition does not hold, or that a lock was not free in time.
 	ErrConditionFailed = errors.New("condition failed")
+	// ErrFenceLost means that the lock of a transaction's IfHeld is lost, so a retry cannot succeed. It is also an
+	// ErrConditionFailed.
+	ErrFenceLost = fmt.Errorf("%w: a lock is lost", ErrConditionFailed)
+	// ErrPositionLost means that the changes after a feed's position are gone. Begin again without a position.
+	ErrPositionLost = errors.New("position lost")
 	// ErrNotFound means that the bucket does not exist. A missing key is not an error.
 	ErrNotFound = errors.New("not found")
 	// ErrAccessDenied means that the credentials or their policies do not allow the call.
@@ -29,10 +35,26 @@ var (
 	ErrClosed = errors.New("the client is closed")
 
 	errUnexpected = errors.New("unexpected answer")
+	errAborted    = fmt.Errorf("%w", ErrUnavailable)
 )
+
+// ConditionError is an ErrConditionFailed that names the key whose condition does not hold. Use errors.As to get it.
+type ConditionError struct {
+	Bucket, Key string
+	cause       error
+}
+
+func (e *ConditionError) Error() string { return e.Unwrap().Error() }
+
+// Unwrap returns an ErrConditionFailed.
+func (e *ConditionError) Unwrap() error { return cmp.Or(e.cause, ErrConditionFailed) }
 
 func failure(kind error, format string, arguments ...any) error {
 	return fmt.Errorf("%w: %w", kind, fmt.Errorf(format, arguments...))
+}
+
+func timedOut(lastAttempt error) error {
+	return fmt.Errorf("no server has answered in time; the last attempt was %w", lastAttempt)
 }
 
 // unknownOutcome hides the kind of its cause, because the other kinds promise that nothing was written.
@@ -44,8 +66,12 @@ func unknownOutcome(cause error) error {
 func errorOf(address string, err error) error {
 	code, message := status.Code(err), status.Convert(err).Message()
 	switch code {
-	case codes.Unavailable, codes.Unknown, codes.DeadlineExceeded, codes.ResourceExhausted, codes.Aborted, codes.Canceled:
+	case codes.Unavailable, codes.Unknown, codes.DeadlineExceeded, codes.ResourceExhausted, codes.Canceled:
 		return failure(ErrUnavailable, "%s: %v: %s", address, code, message)
+	case codes.Aborted:
+		return failure(errAborted, "%s: %v: %s", address, code, message)
+	case codes.OutOfRange:
+		return failure(ErrPositionLost, "%s", message)
 	case codes.InvalidArgument:
 		return failure(ErrInvalid, "%s", message)
 	case codes.FailedPrecondition:

@@ -10,8 +10,8 @@ import (
 	"ringleader.invalid/ringleader.git/client/go/kv/kvpb"
 )
 
-// OnStatus is an option of a watch. It gets the error when the watch is cut off from the cluster, and nil when it is
-// current again. It runs on another goroutine than the loop, and the watch reads nothing meanwhile.
+// OnStatus is an option of a watch or a feed. It gets the error when that is cut off from the cluster, and nil when it is
+// current again. It runs on another goroutine than the loop, and the stream is not read meanwhile.
 type OnStatus func(error)
 
 // Watch yields the state of a key, and then its later ones. It may skip states, and always ends on the newest, so a
@@ -22,7 +22,7 @@ func (b *Bucket) Watch(ctx context.Context, key string, onStatus ...OnStatus) it
 		wholeStates((*kvpb.WatchResponse).GetState, entryOf))
 }
 
-// WatchPrefix is like Watch for a prefix of an ordered bucket. A state never has half of a transaction.
+// WatchPrefix is like Watch for a prefix. A state never has half of a transaction.
 func (b *Bucket) WatchPrefix(ctx context.Context, prefix string, onStatus ...OnStatus) iter.Seq2[PrefixState, error] {
 	request := &kvpb.WatchPrefixRequest{Bucket: b.name, Prefix: prefix, Heartbeats: true}
 	return watch(ctx, b.client, kvpb.KeyValue_WatchPrefix_FullMethodName, request, onStatus, newPrefixFolder)
@@ -50,7 +50,12 @@ func watch[Message, State any](ctx context.Context, c *Client, method string, re
 				mutex.Lock()
 				defer mutex.Unlock()
 				return folder.apply(message)
-			}, news)
+			}, func(*Message) {
+				select {
+				case news <- struct{}{}:
+				default:
+				}
+			})
 		}()
 		defer func() {
 			cancel(nil)
@@ -69,9 +74,10 @@ func watch[Message, State any](ctx context.Context, c *Client, method string, re
 	}
 }
 
-// follow keeps a stream open at some server, and returns a permanent error. It signals each complete state.
+// follow keeps a stream open at some server, and returns a permanent error. If `apply` reports that the stream is
+// current after a message, it calls `deliver`, which may block.
 func follow[Message any](ctx context.Context, c *Client, method string, request proto.Message, onStatus []OnStatus,
-	apply func(*Message) bool, news chan<- struct{}) error {
+	apply func(*Message) bool, deliver func(*Message)) error {
 	isCurrent, isCutOff := false, false
 	report := func(err error) {
 		if isCurrent = err == nil; isCurrent == isCutOff {
@@ -96,10 +102,7 @@ func follow[Message any](ctx context.Context, c *Client, method string, request 
 			case apply(message):
 				failures = 0
 				report(nil)
-				select {
-				case news <- struct{}{}:
-				default:
-				}
+				deliver(message)
 			}
 		}
 	}

@@ -28,6 +28,7 @@ const (
 	hitCounters       = 16
 	counterBytes      = 64
 	hitSamples        = 28
+	slotSamples       = 16
 	sleepMinNs        = 50e6
 	sleepUncountedNs  = 1e9
 	wallJumpMinNs     = 50e6
@@ -94,6 +95,11 @@ func (b *board) load(offset uint32) int64 {
 	return atomic.LoadInt64((*int64)(unsafe.Pointer(&b.memory[offset])))
 }
 
+// wallOffsetAt returns the place of Board::wall_offset_ns, which Board::samples_slots follows.
+func (b *board) wallOffsetAt() uint32 {
+	return uint32(generationsOffset + 8*(len(b.hits)-hitCounters*counterBytes) + clockOffsetsBytes)
+}
+
 // check returns the boot time and whether the ticket holds. It reads the clocks once, after all claims, and compares
 // them with the strictest deadlines.
 func (b *board) check(ticket []byte) (nowNs int64, holds bool) {
@@ -103,7 +109,7 @@ func (b *board) check(ticket []byte) (nowNs int64, holds bool) {
 		return 0, false
 	}
 	// The agent ends all tickets before it publishes another offset, so the offset is loaded first.
-	wallOffset := b.load(uint32(generationsOffset + 8*(len(b.hits)-hitCounters*counterBytes) + clockOffsetsBytes))
+	wallOffset := b.load(b.wallOffsetAt())
 	var rawEnd, bootEnd, lead int64 = math.MaxInt64, math.MaxInt64, math.MinInt64
 	for claim := ticket[16:]; len(claim) > 0; claim = claim[16:] {
 		slot, deadline := order.Uint32(claim), order.Uint32(claim[4:])
@@ -143,9 +149,10 @@ func (b *board) countHits(claims []byte) {
 			b.hits[slot]++
 		}
 	}
-	counter := b.hits[entrySlots+counterBytes*rand.IntN(hitCounters):]
+	counterAt := entrySlots + counterBytes*rand.IntN(hitCounters)
+	counter := b.hits[counterAt:]
 	seen := atomic.AddUint64((*uint64)(unsafe.Pointer(&counter[0])), entries) - entries
-	// The agent derives each table's hits from a uniform sample of the claims.
+	// The agent derives the hits of each table and key from a uniform sample of the claims.
 	for ; len(claims) > 0; claims = claims[16:] {
 		if int(binary.LittleEndian.Uint32(claims)) >= entrySlots {
 			continue
@@ -156,6 +163,10 @@ func (b *board) countHits(claims []byte) {
 		}
 		if place < hitSamples {
 			binary.LittleEndian.PutUint16(counter[8+2*place:], uint16(binary.LittleEndian.Uint32(claims[4:])+1))
+		}
+		if place < slotSamples && b.load(b.wallOffsetAt()+8) != 0 {
+			samples := b.hits[counterAt-hitCounters*counterBytes:]
+			binary.LittleEndian.PutUint32(samples[4*place:], binary.LittleEndian.Uint32(claims)+1)
 		}
 	}
 }

@@ -24,6 +24,17 @@ type Settings struct {
 	Coordinators                 []string
 	BytesMax                     int64
 	Certificates, Agent, Program string
+	ClientName                   string // the option, which may be empty
+}
+
+// ClientName returns the name under which the cluster shows this process, whose option may be empty.
+func ClientName(option string) string {
+	host, _ := os.Hostname()
+	program := ""
+	if len(os.Args) > 0 {
+		program = filepath.Base(os.Args[0])
+	}
+	return cmp.Or(option, os.Getenv("RINGLEADER_CLIENT_NAME"), program+"@"+host)
 }
 
 // Check checks the memory and the agent's name, and fills in the default memory.
@@ -71,6 +82,10 @@ func newLauncher(options Settings, label string) *launcher {
 		_, value, _ := strings.Cut(variable, "=")
 		named += "\n" + value
 	}
+	if options.ClientName != "" {
+		named += "\n" + options.ClientName
+	}
+	l.variables = append(l.variables, "RINGLEADER_CLIENT_NAME="+ClientName(options.ClientName))
 	digest := sha256.Sum256([]byte(named))
 	l.name = hex.EncodeToString(digest[:16])
 	return l
@@ -118,9 +133,6 @@ func (l *launcher) start(lifetime context.Context) error {
 	command.Env = append(slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		return strings.HasPrefix(variable, "RING_") || strings.HasPrefix(variable, "AWS_")
 	}), l.variables...)
-	if host, _ := os.Hostname(); os.Getenv("RINGLEADER_CLIENT_NAME") == "" && len(os.Args) > 0 {
-		command.Env = append(command.Env, "RINGLEADER_CLIENT_NAME="+filepath.Base(os.Args[0])+"@"+host)
-	}
 	pipe, err := command.StderrPipe()
 	if err != nil {
 		return err

@@ -23,6 +23,8 @@ type Statistics struct {
 	Bytes       int64            `json:"bytes"`
 	AgentPID    int              `json:"agent_pid"` // 0 without a connected agent
 	SlowHits    int64            `json:"slow_hits"` // the hits that passed through the SDK
+
+	buckets []Sample
 }
 
 // Sample is one series of a metric, in a form that fits any metrics library.
@@ -39,17 +41,26 @@ func (c *Counters) Statistics(results interface{ Measure() (int64, int64) }, lat
 	current := c.totals
 	current.Reasons = map[string]int64{}
 	maps.Copy(current.Reasons, c.totals.Reasons)
+	buckets := maps.Clone(c.buckets)
 	c.mutex.Unlock()
 	current.SlowHits = c.SlowHits.Load()
-	current.Hits = current.SlowHits
-	for index := range c.hits {
-		current.Hits += c.hits[index].Load()
+	current.Hits = current.SlowHits + c.Hits.sum()
+	for _, name := range slices.Sorted(maps.Keys(buckets)) {
+		hits, misses := buckets[name].Hits.sum(), buckets[name].Misses.Load()
+		if current.Hits += hits; hits+misses > 0 {
+			current.buckets = append(current.buckets, c.sampleOf(name, "hit", hits), c.sampleOf(name, "miss", misses))
+		}
 	}
 	current.Entries, current.Bytes = results.Measure()
 	if latest != nil {
 		current.AgentPID = latest.Link.agentPID()
 	}
 	return current
+}
+
+func (c *Counters) sampleOf(bucket, result string, reads int64) Sample {
+	return Sample{"ringleader_client_bucket_reads_total", "Reads that the cache could have answered, by bucket.", true,
+		map[string]string{"service": c.Service, "bucket": bucket, "result": result}, float64(reads)}
 }
 
 // Samples returns the counts as metrics. The series of one metric are adjacent.
@@ -71,8 +82,13 @@ func (s Statistics) Samples() []Sample {
 	add("failures_total", "Times that the agent could not be used.", nil, s.Failures)
 	add("entries", "Results in this process.", nil, s.Entries)
 	add("bytes", "The memory that they use.", nil, s.Bytes)
-	return samples
+	return append(samples, s.buckets...)
 }
+
+var (
+	labelOrder   = []string{"service", "bucket", "result", "reason"}
+	labelEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+)
 
 // PrometheusText returns the samples in Prometheus's text format.
 func (s Statistics) PrometheusText() string {
@@ -85,8 +101,14 @@ func (s Statistics) PrometheusText() string {
 		}
 		previous = sample.Name
 		text.WriteString(sample.Name)
-		for name, value := range sample.Labels { // There is at most one.
-			fmt.Fprintf(&text, "{%s=%q}", name, value)
+		var labels []string
+		for _, name := range labelOrder {
+			if value, exists := sample.Labels[name]; exists {
+				labels = append(labels, name+`="`+labelEscapes.Replace(value)+`"`)
+			}
+		}
+		if labels != nil {
+			text.WriteString("{" + strings.Join(labels, ",") + "}")
 		}
 		fmt.Fprintf(&text, " %.0f\n", sample.Value)
 	}
@@ -107,25 +129,55 @@ var ownAdvice = map[string]string{
 	"unknown_type": "the results have types that the cache cannot copy; use Option instead of NewClient",
 }
 
+// HitCounter has stripes with their own cache lines, so that hits scale over processors.
+type HitCounter [32]struct {
+	_ [120]byte
+	atomic.Int64
+}
+
+// Count records a hit. Callers on different processors should pass different stripes.
+func (h *HitCounter) Count(stripe uint32) {
+	h[stripe%uint32(len(h))].Add(1)
+}
+
+func (h *HitCounter) sum() (hits int64) {
+	for index := range h {
+		hits += h[index].Load()
+	}
+	return hits
+}
+
+// BucketReads counts the reads of one bucket. Its hits are counted only here, so the label costs a hit nothing.
+type BucketReads struct {
+	Hits   HitCounter
+	Misses atomic.Int64 // all other reads
+}
+
 // Counters counts the reads of one cache, and gives each warning once.
 type Counters struct {
-	// Each stripe has its own cache line, so that hits scale over processors.
-	hits [32]struct {
-		_ [120]byte
-		atomic.Int64
-	}
+	Hits     HitCounter // of the SDK's reads
+	Service  string     // labels the reads of buckets
 	SlowHits atomic.Int64
 	failure  atomic.Pointer[Reply] // the latest that was counted
 	Logger   *slog.Logger
 	warned   sync.Map
 
-	mutex  sync.Mutex
-	totals Statistics
+	mutex   sync.Mutex
+	totals  Statistics
+	buckets map[string]*BucketReads
 }
 
-// CountHit records a hit. Callers on different processors should pass different stripes.
-func (c *Counters) CountHit(stripe uint32) {
-	c.hits[stripe%uint32(len(c.hits))].Add(1)
+// ReadsOf returns the counts of a bucket, which all its handles share.
+func (c *Counters) ReadsOf(bucket string) *BucketReads {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.buckets == nil {
+		c.buckets = map[string]*BucketReads{}
+	}
+	if c.buckets[bucket] == nil {
+		c.buckets[bucket] = &BucketReads{}
+	}
+	return c.buckets[bucket]
 }
 
 // Count records a read that was not a hit.

@@ -9,6 +9,7 @@
 //   INVALID_ARGUMENT     The call never succeeds as it is.
 //   FAILED_PRECONDITION  A condition does not hold, or a lock or a kept key is lost.
 //   NOT_FOUND            The bucket does not exist. A missing key is not an error.
+//   OUT_OF_RANGE         A feed cannot continue from its position.
 //   UNAUTHENTICATED, PERMISSION_DENIED
 //   UNIMPLEMENTED        The server or the cluster's version is older than this service, or the call is compressed.
 //   UNAVAILABLE, UNKNOWN, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, ABORTED, CANCELLED
@@ -108,6 +109,7 @@ func (x *Call) GetAttempt() uint32 {
 
 type Done struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // only for CommitRequest.reports_failure: nothing was written
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -142,18 +144,95 @@ func (*Done) Descriptor() ([]byte, []int) {
 	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{1}
 }
 
+func (x *Done) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+// The condition that has canceled a transaction. A lost lock outranks the conditions on keys.
+type Failure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Message       string                 `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
+	Bucket        string                 `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"` // these two are empty if a lock is lost
+	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	LostLock      *LockName              `protobuf:"bytes,4,opt,name=lost_lock,json=lostLock,proto3" json:"lost_lock,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Failure) Reset() {
+	*x = Failure{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Failure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Failure) ProtoMessage() {}
+
+func (x *Failure) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Failure.ProtoReflect.Descriptor instead.
+func (*Failure) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Failure) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *Failure) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *Failure) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Failure) GetLostLock() *LockName {
+	if x != nil {
+		return x.LostLock
+	}
+	return nil
+}
+
 type Value struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Found         bool                   `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
 	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // for `if_version`; 0 if the key is missing
+	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`                              // for `if_version`; 0 if the key is missing
+	ExpiresAtMs   int64                  `protobuf:"varint,4,opt,name=expires_at_ms,json=expiresAtMs,proto3" json:"expires_at_ms,omitempty"` // since 1970, by the cluster's clock; 0 without a lifetime
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[2]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -165,7 +244,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[2]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -178,7 +257,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{2}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Value) GetFound() bool {
@@ -202,17 +281,27 @@ func (x *Value) GetVersion() uint64 {
 	return 0
 }
 
+func (x *Value) GetExpiresAtMs() int64 {
+	if x != nil {
+		return x.ExpiresAtMs
+	}
+	return 0
+}
+
 type Entry struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	// Only Page has these two, which are as in Value.
+	Version       uint64 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	ExpiresAtMs   int64  `protobuf:"varint,4,opt,name=expires_at_ms,json=expiresAtMs,proto3" json:"expires_at_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[3]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -224,7 +313,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[3]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -237,7 +326,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{3}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Entry) GetKey() string {
@@ -254,18 +343,33 @@ func (x *Entry) GetValue() []byte {
 	return nil
 }
 
+func (x *Entry) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Entry) GetExpiresAtMs() int64 {
+	if x != nil {
+		return x.ExpiresAtMs
+	}
+	return 0
+}
+
 type OpenBucketRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Bucket        string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	Ordered       bool                   `protobuf:"varint,2,opt,name=ordered,proto3" json:"ordered,omitempty"`                      // the bucket must keep its keys sorted. Otherwise either kind opens, and a new one is hashed
+	Ordered       bool                   `protobuf:"varint,2,opt,name=ordered,proto3" json:"ordered,omitempty"`                      // a new bucket keeps all its keys in one partition
 	MustExist     bool                   `protobuf:"varint,3,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"` // fail with NOT_FOUND instead of creating it
+	History       bool                   `protobuf:"varint,4,opt,name=history,proto3" json:"history,omitempty"`                      // turns on the record of changes that Changes needs, which lasts 24 hours
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OpenBucketRequest) Reset() {
 	*x = OpenBucketRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[4]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -277,7 +381,7 @@ func (x *OpenBucketRequest) String() string {
 func (*OpenBucketRequest) ProtoMessage() {}
 
 func (x *OpenBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[4]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -290,7 +394,7 @@ func (x *OpenBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenBucketRequest.ProtoReflect.Descriptor instead.
 func (*OpenBucketRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{4}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *OpenBucketRequest) GetBucket() string {
@@ -314,16 +418,24 @@ func (x *OpenBucketRequest) GetMustExist() bool {
 	return false
 }
 
+func (x *OpenBucketRequest) GetHistory() bool {
+	if x != nil {
+		return x.History
+	}
+	return false
+}
+
 type OpenBucketResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ordered       bool                   `protobuf:"varint,1,opt,name=ordered,proto3" json:"ordered,omitempty"`
+	History       bool                   `protobuf:"varint,2,opt,name=history,proto3" json:"history,omitempty"` // a server of 0.13 ignores the request's, and leaves this false
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OpenBucketResponse) Reset() {
 	*x = OpenBucketResponse{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[5]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -335,7 +447,7 @@ func (x *OpenBucketResponse) String() string {
 func (*OpenBucketResponse) ProtoMessage() {}
 
 func (x *OpenBucketResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[5]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -348,12 +460,19 @@ func (x *OpenBucketResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenBucketResponse.ProtoReflect.Descriptor instead.
 func (*OpenBucketResponse) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{5}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *OpenBucketResponse) GetOrdered() bool {
 	if x != nil {
 		return x.Ordered
+	}
+	return false
+}
+
+func (x *OpenBucketResponse) GetHistory() bool {
+	if x != nil {
+		return x.History
 	}
 	return false
 }
@@ -368,7 +487,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[6]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -380,7 +499,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[6]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -393,7 +512,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{6}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetRequest) GetBucket() string {
@@ -420,7 +539,7 @@ type BatchGetRequest struct {
 
 func (x *BatchGetRequest) Reset() {
 	*x = BatchGetRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[7]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -432,7 +551,7 @@ func (x *BatchGetRequest) String() string {
 func (*BatchGetRequest) ProtoMessage() {}
 
 func (x *BatchGetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[7]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -445,7 +564,7 @@ func (x *BatchGetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetRequest.ProtoReflect.Descriptor instead.
 func (*BatchGetRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{7}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BatchGetRequest) GetBucket() string {
@@ -471,7 +590,7 @@ type BatchGetResponse struct {
 
 func (x *BatchGetResponse) Reset() {
 	*x = BatchGetResponse{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[8]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -483,7 +602,7 @@ func (x *BatchGetResponse) String() string {
 func (*BatchGetResponse) ProtoMessage() {}
 
 func (x *BatchGetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[8]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -496,7 +615,7 @@ func (x *BatchGetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetResponse.ProtoReflect.Descriptor instead.
 func (*BatchGetResponse) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{8}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *BatchGetResponse) GetValues() []*Value {
@@ -518,7 +637,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[9]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -530,7 +649,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[9]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -543,7 +662,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{9}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListRequest) GetBucket() string {
@@ -584,7 +703,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[10]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -596,7 +715,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[10]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -609,7 +728,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{10}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListResponse) GetEntries() []*Entry {
@@ -622,6 +741,134 @@ func (x *ListResponse) GetEntries() []*Entry {
 func (x *ListResponse) GetNextPageToken() string {
 	if x != nil {
 		return x.NextPageToken
+	}
+	return ""
+}
+
+type PageRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Prefix        string                 `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`  // empty: the page begins with the first key, or in reverse with the last
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"` // up to 10,000; 0 is 50
+	Reverse       bool                   `protobuf:"varint,5,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PageRequest) Reset() {
+	*x = PageRequest{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PageRequest) ProtoMessage() {}
+
+func (x *PageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PageRequest.ProtoReflect.Descriptor instead.
+func (*PageRequest) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *PageRequest) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *PageRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *PageRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *PageRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *PageRequest) GetReverse() bool {
+	if x != nil {
+		return x.Reverse
+	}
+	return false
+}
+
+type PageResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Entries       []*Entry               `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"` // fewer than the limit only at the end, or beyond about 1 MiB
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`       // the `after` of the next page; empty at the end
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PageResponse) Reset() {
+	*x = PageResponse{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PageResponse) ProtoMessage() {}
+
+func (x *PageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PageResponse.ProtoReflect.Descriptor instead.
+func (*PageResponse) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *PageResponse) GetEntries() []*Entry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *PageResponse) GetNext() string {
+	if x != nil {
+		return x.Next
 	}
 	return ""
 }
@@ -641,7 +888,7 @@ type PutRequest struct {
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[11]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -653,7 +900,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[11]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -666,7 +913,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{11}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PutRequest) GetBucket() string {
@@ -734,7 +981,7 @@ type DeleteRequest struct {
 
 func (x *DeleteRequest) Reset() {
 	*x = DeleteRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[12]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -746,7 +993,7 @@ func (x *DeleteRequest) String() string {
 func (*DeleteRequest) ProtoMessage() {}
 
 func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[12]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -759,7 +1006,7 @@ func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{12}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DeleteRequest) GetBucket() string {
@@ -837,7 +1084,7 @@ type IncrementRequest struct {
 
 func (x *IncrementRequest) Reset() {
 	*x = IncrementRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[13]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -849,7 +1096,7 @@ func (x *IncrementRequest) String() string {
 func (*IncrementRequest) ProtoMessage() {}
 
 func (x *IncrementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[13]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -862,7 +1109,7 @@ func (x *IncrementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncrementRequest.ProtoReflect.Descriptor instead.
 func (*IncrementRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{13}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *IncrementRequest) GetBucket() string {
@@ -903,13 +1150,14 @@ func (x *IncrementRequest) GetCall() *Call {
 type IncrementResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Value         int64                  `protobuf:"varint,1,opt,name=value,proto3" json:"value,omitempty"`
+	ExpiresAtMs   int64                  `protobuf:"varint,2,opt,name=expires_at_ms,json=expiresAtMs,proto3" json:"expires_at_ms,omitempty"` // as in Value
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *IncrementResponse) Reset() {
 	*x = IncrementResponse{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[14]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -921,7 +1169,7 @@ func (x *IncrementResponse) String() string {
 func (*IncrementResponse) ProtoMessage() {}
 
 func (x *IncrementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[14]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -934,12 +1182,19 @@ func (x *IncrementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncrementResponse.ProtoReflect.Descriptor instead.
 func (*IncrementResponse) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{14}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *IncrementResponse) GetValue() int64 {
 	if x != nil {
 		return x.Value
+	}
+	return 0
+}
+
+func (x *IncrementResponse) GetExpiresAtMs() int64 {
+	if x != nil {
+		return x.ExpiresAtMs
 	}
 	return 0
 }
@@ -956,7 +1211,7 @@ type TouchRequest struct {
 
 func (x *TouchRequest) Reset() {
 	*x = TouchRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[15]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1223,7 @@ func (x *TouchRequest) String() string {
 func (*TouchRequest) ProtoMessage() {}
 
 func (x *TouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[15]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1236,7 @@ func (x *TouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TouchRequest.ProtoReflect.Descriptor instead.
 func (*TouchRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{15}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TouchRequest) GetBucket() string {
@@ -1012,6 +1267,212 @@ func (x *TouchRequest) GetCall() *Call {
 	return nil
 }
 
+type UpdateRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Bucket    string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Key       string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	IfVersion uint64                 `protobuf:"varint,3,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"` // of the state that the function got; 0 if the key was missing
+	// Types that are valid to be assigned to Result:
+	//
+	//	*UpdateRequest_Value
+	//	*UpdateRequest_Remove
+	//	*UpdateRequest_GiveUp
+	Result        isUpdateRequest_Result `protobuf_oneof:"result"`
+	TtlMs         int64                  `protobuf:"varint,7,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"` // only for a key that has no lifetime
+	Ticket        []byte                 `protobuf:"bytes,8,opt,name=ticket,proto3" json:"ticket,omitempty"`             // from the previous response
+	Call          *Call                  `protobuf:"bytes,15,opt,name=call,proto3" json:"call,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateRequest) Reset() {
+	*x = UpdateRequest{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateRequest) ProtoMessage() {}
+
+func (x *UpdateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateRequest.ProtoReflect.Descriptor instead.
+func (*UpdateRequest) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *UpdateRequest) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *UpdateRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *UpdateRequest) GetIfVersion() uint64 {
+	if x != nil {
+		return x.IfVersion
+	}
+	return 0
+}
+
+func (x *UpdateRequest) GetResult() isUpdateRequest_Result {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *UpdateRequest) GetValue() []byte {
+	if x != nil {
+		if x, ok := x.Result.(*UpdateRequest_Value); ok {
+			return x.Value
+		}
+	}
+	return nil
+}
+
+func (x *UpdateRequest) GetRemove() bool {
+	if x != nil {
+		if x, ok := x.Result.(*UpdateRequest_Remove); ok {
+			return x.Remove
+		}
+	}
+	return false
+}
+
+func (x *UpdateRequest) GetGiveUp() bool {
+	if x != nil {
+		if x, ok := x.Result.(*UpdateRequest_GiveUp); ok {
+			return x.GiveUp
+		}
+	}
+	return false
+}
+
+func (x *UpdateRequest) GetTtlMs() int64 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
+func (x *UpdateRequest) GetTicket() []byte {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
+}
+
+func (x *UpdateRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+type isUpdateRequest_Result interface {
+	isUpdateRequest_Result()
+}
+
+type UpdateRequest_Value struct {
+	Value []byte `protobuf:"bytes,4,opt,name=value,proto3,oneof"` // the key keeps its lifetime
+}
+
+type UpdateRequest_Remove struct {
+	Remove bool `protobuf:"varint,5,opt,name=remove,proto3,oneof"`
+}
+
+type UpdateRequest_GiveUp struct {
+	GiveUp bool `protobuf:"varint,6,opt,name=give_up,json=giveUp,proto3,oneof"` // writes nothing, and ends the ticket's turn
+}
+
+func (*UpdateRequest_Value) isUpdateRequest_Result() {}
+
+func (*UpdateRequest_Remove) isUpdateRequest_Result() {}
+
+func (*UpdateRequest_GiveUp) isUpdateRequest_Result() {}
+
+type UpdateResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Applied       bool                   `protobuf:"varint,1,opt,name=applied,proto3" json:"applied,omitempty"`
+	Current       *Value                 `protobuf:"bytes,2,opt,name=current,proto3" json:"current,omitempty"` // the rest is set unless it was applied
+	Ticket        []byte                 `protobuf:"bytes,3,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateResponse) Reset() {
+	*x = UpdateResponse{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateResponse) ProtoMessage() {}
+
+func (x *UpdateResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateResponse.ProtoReflect.Descriptor instead.
+func (*UpdateResponse) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *UpdateResponse) GetApplied() bool {
+	if x != nil {
+		return x.Applied
+	}
+	return false
+}
+
+func (x *UpdateResponse) GetCurrent() *Value {
+	if x != nil {
+		return x.Current
+	}
+	return nil
+}
+
+func (x *UpdateResponse) GetTicket() []byte {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
+}
+
 type Condition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -1020,13 +1481,14 @@ type Condition struct {
 	//	*Condition_Version
 	//	*Condition_Exists
 	Test          isCondition_Test `protobuf_oneof:"test"`
+	Bucket        string           `protobuf:"bytes,4,opt,name=bucket,proto3" json:"bucket,omitempty"` // empty: the request's
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Condition) Reset() {
 	*x = Condition{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[16]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1038,7 +1500,7 @@ func (x *Condition) String() string {
 func (*Condition) ProtoMessage() {}
 
 func (x *Condition) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[16]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1051,7 +1513,7 @@ func (x *Condition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condition.ProtoReflect.Descriptor instead.
 func (*Condition) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{16}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Condition) GetKey() string {
@@ -1086,6 +1548,13 @@ func (x *Condition) GetExists() bool {
 	return false
 }
 
+func (x *Condition) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
 type isCondition_Test interface {
 	isCondition_Test()
 }
@@ -1103,18 +1572,21 @@ func (*Condition_Version) isCondition_Test() {}
 func (*Condition_Exists) isCondition_Test() {}
 
 type Write struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	TtlMs         int64                  `protobuf:"varint,3,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
-	Remove        bool                   `protobuf:"varint,4,opt,name=remove,proto3" json:"remove,omitempty"` // deletes the key instead
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Key    string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value  []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	TtlMs  int64                  `protobuf:"varint,3,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	Remove bool                   `protobuf:"varint,4,opt,name=remove,proto3" json:"remove,omitempty"` // deletes the key instead
+	// The rest is only for Commit. An increment adds instead, with the `ttl_ms` of Increment, and those of one key add up.
+	Increment     *int64 `protobuf:"varint,5,opt,name=increment,proto3,oneof" json:"increment,omitempty"`
+	Bucket        string `protobuf:"bytes,6,opt,name=bucket,proto3" json:"bucket,omitempty"` // empty: the request's
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Write) Reset() {
 	*x = Write{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[17]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1126,7 +1598,7 @@ func (x *Write) String() string {
 func (*Write) ProtoMessage() {}
 
 func (x *Write) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[17]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1139,7 +1611,7 @@ func (x *Write) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Write.ProtoReflect.Descriptor instead.
 func (*Write) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{17}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Write) GetKey() string {
@@ -1170,20 +1642,37 @@ func (x *Write) GetRemove() bool {
 	return false
 }
 
+func (x *Write) GetIncrement() int64 {
+	if x != nil && x.Increment != nil {
+		return *x.Increment
+	}
+	return 0
+}
+
+func (x *Write) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+// A server of 0.13 would ignore `increment` and the buckets of the parts. If a transaction uses either, name the bucket
+// in each part and not in the request, which such a server refuses.
 type CommitRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Bucket        string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	Conditions    []*Condition           `protobuf:"bytes,2,rep,name=conditions,proto3" json:"conditions,omitempty"` // at most one for each key
-	Writes        []*Write               `protobuf:"bytes,3,rep,name=writes,proto3" json:"writes,omitempty"`         // only the last one of each key counts
-	Locks         []*Holding             `protobuf:"bytes,4,rep,name=locks,proto3" json:"locks,omitempty"`           // that must still be held
-	Call          *Call                  `protobuf:"bytes,15,opt,name=call,proto3" json:"call,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Bucket         string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Conditions     []*Condition           `protobuf:"bytes,2,rep,name=conditions,proto3" json:"conditions,omitempty"`                                // at most one for each key
+	Writes         []*Write               `protobuf:"bytes,3,rep,name=writes,proto3" json:"writes,omitempty"`                                        // only the last one of each key counts
+	Locks          []*Holding             `protobuf:"bytes,4,rep,name=locks,proto3" json:"locks,omitempty"`                                          // that must still be held
+	ReportsFailure bool                   `protobuf:"varint,5,opt,name=reports_failure,json=reportsFailure,proto3" json:"reports_failure,omitempty"` // a false condition returns Done.failure, instead of FAILED_PRECONDITION
+	Call           *Call                  `protobuf:"bytes,15,opt,name=call,proto3" json:"call,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CommitRequest) Reset() {
 	*x = CommitRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[18]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1195,7 +1684,7 @@ func (x *CommitRequest) String() string {
 func (*CommitRequest) ProtoMessage() {}
 
 func (x *CommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[18]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1208,7 +1697,7 @@ func (x *CommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitRequest.ProtoReflect.Descriptor instead.
 func (*CommitRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{18}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CommitRequest) GetBucket() string {
@@ -1239,6 +1728,13 @@ func (x *CommitRequest) GetLocks() []*Holding {
 	return nil
 }
 
+func (x *CommitRequest) GetReportsFailure() bool {
+	if x != nil {
+		return x.ReportsFailure
+	}
+	return false
+}
+
 func (x *CommitRequest) GetCall() *Call {
 	if x != nil {
 		return x.Call
@@ -1257,7 +1753,7 @@ type BatchWriteRequest struct {
 
 func (x *BatchWriteRequest) Reset() {
 	*x = BatchWriteRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[19]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1269,7 +1765,7 @@ func (x *BatchWriteRequest) String() string {
 func (*BatchWriteRequest) ProtoMessage() {}
 
 func (x *BatchWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[19]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1282,7 +1778,7 @@ func (x *BatchWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWriteRequest.ProtoReflect.Descriptor instead.
 func (*BatchWriteRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{19}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BatchWriteRequest) GetBucket() string {
@@ -1316,7 +1812,7 @@ type DeletePrefixRequest struct {
 
 func (x *DeletePrefixRequest) Reset() {
 	*x = DeletePrefixRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[20]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1328,7 +1824,7 @@ func (x *DeletePrefixRequest) String() string {
 func (*DeletePrefixRequest) ProtoMessage() {}
 
 func (x *DeletePrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[20]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1341,7 +1837,7 @@ func (x *DeletePrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePrefixRequest.ProtoReflect.Descriptor instead.
 func (*DeletePrefixRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{20}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeletePrefixRequest) GetBucket() string {
@@ -1367,7 +1863,7 @@ type DeletePrefixResponse struct {
 
 func (x *DeletePrefixResponse) Reset() {
 	*x = DeletePrefixResponse{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[21]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1379,7 +1875,7 @@ func (x *DeletePrefixResponse) String() string {
 func (*DeletePrefixResponse) ProtoMessage() {}
 
 func (x *DeletePrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[21]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1392,7 +1888,7 @@ func (x *DeletePrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePrefixResponse.ProtoReflect.Descriptor instead.
 func (*DeletePrefixResponse) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{21}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DeletePrefixResponse) GetDeleted() uint64 {
@@ -1417,7 +1913,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[22]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1429,7 +1925,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[22]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1442,7 +1938,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{22}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *KeepRequest) GetBucket() string {
@@ -1507,7 +2003,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[23]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1519,7 +2015,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[23]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1532,7 +2028,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{23}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *WatchRequest) GetBucket() string {
@@ -1565,7 +2061,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[24]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +2073,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[24]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +2086,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{24}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WatchResponse) GetState() *Value {
@@ -1611,7 +2107,7 @@ type WatchPrefixRequest struct {
 
 func (x *WatchPrefixRequest) Reset() {
 	*x = WatchPrefixRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[25]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1623,7 +2119,7 @@ func (x *WatchPrefixRequest) String() string {
 func (*WatchPrefixRequest) ProtoMessage() {}
 
 func (x *WatchPrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[25]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1636,7 +2132,7 @@ func (x *WatchPrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPrefixRequest.ProtoReflect.Descriptor instead.
 func (*WatchPrefixRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{25}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WatchPrefixRequest) GetBucket() string {
@@ -1673,7 +2169,7 @@ type WatchPrefixResponse struct {
 
 func (x *WatchPrefixResponse) Reset() {
 	*x = WatchPrefixResponse{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[26]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1685,7 +2181,7 @@ func (x *WatchPrefixResponse) String() string {
 func (*WatchPrefixResponse) ProtoMessage() {}
 
 func (x *WatchPrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[26]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1698,7 +2194,7 @@ func (x *WatchPrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPrefixResponse.ProtoReflect.Descriptor instead.
 func (*WatchPrefixResponse) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{26}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WatchPrefixResponse) GetReset_() bool {
@@ -1729,6 +2225,222 @@ func (x *WatchPrefixResponse) GetMore() bool {
 	return false
 }
 
+type ChangesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bucket        string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Prefix        string                 `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`  // a position of this bucket and prefix; empty: the feed begins with the present entries
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"` // the most changes in one message, up to 1,000; 0 is 1,000
+	Heartbeats    bool                   `protobuf:"varint,15,opt,name=heartbeats,proto3" json:"heartbeats,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangesRequest) Reset() {
+	*x = ChangesRequest{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangesRequest) ProtoMessage() {}
+
+func (x *ChangesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangesRequest.ProtoReflect.Descriptor instead.
+func (*ChangesRequest) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *ChangesRequest) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *ChangesRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *ChangesRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ChangesRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ChangesRequest) GetHeartbeats() bool {
+	if x != nil {
+		return x.Heartbeats
+	}
+	return false
+}
+
+type Change struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3,oneof" json:"value,omitempty"`                             // missing if the key was deleted
+	OldValue      []byte                 `protobuf:"bytes,3,opt,name=old_value,json=oldValue,proto3,oneof" json:"old_value,omitempty"`       // missing if the key is new, or is a present entry
+	Expired       bool                   `protobuf:"varint,4,opt,name=expired,proto3" json:"expired,omitempty"`                              // the end of its lifetime has deleted the key
+	ExpiresAtMs   int64                  `protobuf:"varint,5,opt,name=expires_at_ms,json=expiresAtMs,proto3" json:"expires_at_ms,omitempty"` // of `value`, as in Value
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Change) Reset() {
+	*x = Change{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Change) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Change) ProtoMessage() {}
+
+func (x *Change) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Change.ProtoReflect.Descriptor instead.
+func (*Change) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *Change) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Change) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Change) GetOldValue() []byte {
+	if x != nil {
+		return x.OldValue
+	}
+	return nil
+}
+
+func (x *Change) GetExpired() bool {
+	if x != nil {
+		return x.Expired
+	}
+	return false
+}
+
+func (x *Change) GetExpiresAtMs() int64 {
+	if x != nil {
+		return x.ExpiresAtMs
+	}
+	return 0
+}
+
+// The first message comes once the position is accepted. A message without changes may have a newer position, and a
+// heartbeat may have none.
+type ChangesResponse struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Changes  []*Change              `protobuf:"bytes,1,rep,name=changes,proto3" json:"changes,omitempty"`
+	Position string                 `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"` // after these changes
+	// The message has no changes, but a program that saves positions should get it as a batch. Its last one would
+	// otherwise grow too old, because other keys are written.
+	RenewsPosition bool `protobuf:"varint,3,opt,name=renews_position,json=renewsPosition,proto3" json:"renews_position,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ChangesResponse) Reset() {
+	*x = ChangesResponse{}
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangesResponse) ProtoMessage() {}
+
+func (x *ChangesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangesResponse.ProtoReflect.Descriptor instead.
+func (*ChangesResponse) Descriptor() ([]byte, []int) {
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *ChangesResponse) GetChanges() []*Change {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *ChangesResponse) GetPosition() string {
+	if x != nil {
+		return x.Position
+	}
+	return ""
+}
+
+func (x *ChangesResponse) GetRenewsPosition() bool {
+	if x != nil {
+		return x.RenewsPosition
+	}
+	return false
+}
+
 // A lock in a table of locks. An empty `table` is "ringleader-locks".
 type LockName struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1740,7 +2452,7 @@ type LockName struct {
 
 func (x *LockName) Reset() {
 	*x = LockName{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[27]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1752,7 +2464,7 @@ func (x *LockName) String() string {
 func (*LockName) ProtoMessage() {}
 
 func (x *LockName) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[27]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1765,7 +2477,7 @@ func (x *LockName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockName.ProtoReflect.Descriptor instead.
 func (*LockName) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{27}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LockName) GetName() string {
@@ -1794,7 +2506,7 @@ type Holding struct {
 
 func (x *Holding) Reset() {
 	*x = Holding{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[28]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1806,7 +2518,7 @@ func (x *Holding) String() string {
 func (*Holding) ProtoMessage() {}
 
 func (x *Holding) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[28]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1819,7 +2531,7 @@ func (x *Holding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holding.ProtoReflect.Descriptor instead.
 func (*Holding) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{28}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Holding) GetLock() *LockName {
@@ -1847,7 +2559,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[29]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1859,7 +2571,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[29]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1872,7 +2584,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{29}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Place) GetWaiter() uint64 {
@@ -1903,7 +2615,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[30]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1915,7 +2627,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[30]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1928,7 +2640,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{30}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LockRequest) GetLock() *LockName {
@@ -1985,7 +2697,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[31]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1997,7 +2709,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[31]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2010,7 +2722,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{31}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LockResponse) GetPlace() *Place {
@@ -2051,7 +2763,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[32]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2775,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[32]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2788,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{32}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RenewRequest) GetHolding() *Holding {
@@ -2104,7 +2816,7 @@ type UnlockRequest struct {
 
 func (x *UnlockRequest) Reset() {
 	*x = UnlockRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[33]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2116,7 +2828,7 @@ func (x *UnlockRequest) String() string {
 func (*UnlockRequest) ProtoMessage() {}
 
 func (x *UnlockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[33]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2129,7 +2841,7 @@ func (x *UnlockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockRequest.ProtoReflect.Descriptor instead.
 func (*UnlockRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{33}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *UnlockRequest) GetHolding() *Holding {
@@ -2163,7 +2875,7 @@ type WatchLockRequest struct {
 
 func (x *WatchLockRequest) Reset() {
 	*x = WatchLockRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[34]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2887,7 @@ func (x *WatchLockRequest) String() string {
 func (*WatchLockRequest) ProtoMessage() {}
 
 func (x *WatchLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[34]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2900,7 @@ func (x *WatchLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchLockRequest.ProtoReflect.Descriptor instead.
 func (*WatchLockRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{34}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *WatchLockRequest) GetLock() *LockName {
@@ -2215,7 +2927,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[35]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2227,7 +2939,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[35]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2240,7 +2952,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{35}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Holder) GetToken() uint64 {
@@ -2266,7 +2978,7 @@ type WatchLockResponse struct {
 
 func (x *WatchLockResponse) Reset() {
 	*x = WatchLockResponse{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[36]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2278,7 +2990,7 @@ func (x *WatchLockResponse) String() string {
 func (*WatchLockResponse) ProtoMessage() {}
 
 func (x *WatchLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[36]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2291,7 +3003,7 @@ func (x *WatchLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchLockResponse.ProtoReflect.Descriptor instead.
 func (*WatchLockResponse) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{36}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *WatchLockResponse) GetState() *Holder {
@@ -2312,7 +3024,7 @@ type SharedCall struct {
 
 func (x *SharedCall) Reset() {
 	*x = SharedCall{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[37]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2324,7 +3036,7 @@ func (x *SharedCall) String() string {
 func (*SharedCall) ProtoMessage() {}
 
 func (x *SharedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[37]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2337,7 +3049,7 @@ func (x *SharedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedCall.ProtoReflect.Descriptor instead.
 func (*SharedCall) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{37}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SharedCall) GetMethod() string {
@@ -2370,7 +3082,7 @@ type CallsRequest struct {
 
 func (x *CallsRequest) Reset() {
 	*x = CallsRequest{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[38]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2382,7 +3094,7 @@ func (x *CallsRequest) String() string {
 func (*CallsRequest) ProtoMessage() {}
 
 func (x *CallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[38]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2395,7 +3107,7 @@ func (x *CallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallsRequest.ProtoReflect.Descriptor instead.
 func (*CallsRequest) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{38}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CallsRequest) GetCalls() []*SharedCall {
@@ -2418,7 +3130,7 @@ type CallResult struct {
 
 func (x *CallResult) Reset() {
 	*x = CallResult{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[39]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2430,7 +3142,7 @@ func (x *CallResult) String() string {
 func (*CallResult) ProtoMessage() {}
 
 func (x *CallResult) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[39]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2443,7 +3155,7 @@ func (x *CallResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallResult.ProtoReflect.Descriptor instead.
 func (*CallResult) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{39}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CallResult) GetIndex() uint32 {
@@ -2490,7 +3202,7 @@ type CallsResponse struct {
 
 func (x *CallsResponse) Reset() {
 	*x = CallsResponse{}
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[40]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2502,7 +3214,7 @@ func (x *CallsResponse) String() string {
 func (*CallsResponse) ProtoMessage() {}
 
 func (x *CallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[40]
+	mi := &file_ringleader_kv_v1_kv_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2515,7 +3227,7 @@ func (x *CallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallsResponse.ProtoReflect.Descriptor instead.
 func (*CallsResponse) Descriptor() ([]byte, []int) {
-	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{40}
+	return file_ringleader_kv_v1_kv_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CallsResponse) GetResults() []*CallResult {
@@ -2532,22 +3244,33 @@ const file_ringleader_kv_v1_kv_proto_rawDesc = "" +
 	"\x19ringleader/kv/v1/kv.proto\x12\x10ringleader.kv.v1\"0\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
-	"\aattempt\x18\x02 \x01(\rR\aattempt\"\x06\n" +
-	"\x04Done\"M\n" +
+	"\aattempt\x18\x02 \x01(\rR\aattempt\";\n" +
+	"\x04Done\x123\n" +
+	"\afailure\x18\x01 \x01(\v2\x19.ringleader.kv.v1.FailureR\afailure\"\x86\x01\n" +
+	"\aFailure\x12\x18\n" +
+	"\amessage\x18\x01 \x01(\tR\amessage\x12\x16\n" +
+	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x127\n" +
+	"\tlost_lock\x18\x04 \x01(\v2\x1a.ringleader.kv.v1.LockNameR\blostLock\"q\n" +
 	"\x05Value\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"/\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\x12\"\n" +
+	"\rexpires_at_ms\x18\x04 \x01(\x03R\vexpiresAtMs\"m\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"d\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\x12\"\n" +
+	"\rexpires_at_ms\x18\x04 \x01(\x03R\vexpiresAtMs\"~\n" +
 	"\x11OpenBucketRequest\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x18\n" +
 	"\aordered\x18\x02 \x01(\bR\aordered\x12\x1d\n" +
 	"\n" +
-	"must_exist\x18\x03 \x01(\bR\tmustExist\".\n" +
+	"must_exist\x18\x03 \x01(\bR\tmustExist\x12\x18\n" +
+	"\ahistory\x18\x04 \x01(\bR\ahistory\"H\n" +
 	"\x12OpenBucketResponse\x12\x18\n" +
-	"\aordered\x18\x01 \x01(\bR\aordered\"6\n" +
+	"\aordered\x18\x01 \x01(\bR\aordered\x12\x18\n" +
+	"\ahistory\x18\x02 \x01(\bR\ahistory\"6\n" +
 	"\n" +
 	"GetRequest\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x10\n" +
@@ -2565,7 +3288,16 @@ const file_ringleader_kv_v1_kv_proto_rawDesc = "" +
 	"page_token\x18\x04 \x01(\tR\tpageToken\"i\n" +
 	"\fListResponse\x121\n" +
 	"\aentries\x18\x01 \x03(\v2\x17.ringleader.kv.v1.EntryR\aentries\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xdf\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x83\x01\n" +
+	"\vPageRequest\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x16\n" +
+	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x18\n" +
+	"\areverse\x18\x05 \x01(\bR\areverse\"U\n" +
+	"\fPageResponse\x121\n" +
+	"\aentries\x18\x01 \x03(\v2\x17.ringleader.kv.v1.EntryR\aentries\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xdf\x01\n" +
 	"\n" +
 	"PutRequest\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x10\n" +
@@ -2591,31 +3323,54 @@ const file_ringleader_kv_v1_kv_proto_rawDesc = "" +
 	"\x02by\x18\x03 \x01(\x03H\x00R\x02by\x88\x01\x01\x12\x15\n" +
 	"\x06ttl_ms\x18\x04 \x01(\x03R\x05ttlMs\x12*\n" +
 	"\x04call\x18\x0f \x01(\v2\x16.ringleader.kv.v1.CallR\x04callB\x05\n" +
-	"\x03_by\")\n" +
+	"\x03_by\"M\n" +
 	"\x11IncrementResponse\x12\x14\n" +
-	"\x05value\x18\x01 \x01(\x03R\x05value\"{\n" +
+	"\x05value\x18\x01 \x01(\x03R\x05value\x12\"\n" +
+	"\rexpires_at_ms\x18\x02 \x01(\x03R\vexpiresAtMs\"{\n" +
 	"\fTouchRequest\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x15\n" +
 	"\x06ttl_ms\x18\x03 \x01(\x03R\x05ttlMs\x12*\n" +
-	"\x04call\x18\x0f \x01(\v2\x16.ringleader.kv.v1.CallR\x04call\"[\n" +
+	"\x04call\x18\x0f \x01(\v2\x16.ringleader.kv.v1.CallR\x04call\"\x8a\x02\n" +
+	"\rUpdateRequest\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1d\n" +
+	"\n" +
+	"if_version\x18\x03 \x01(\x04R\tifVersion\x12\x16\n" +
+	"\x05value\x18\x04 \x01(\fH\x00R\x05value\x12\x18\n" +
+	"\x06remove\x18\x05 \x01(\bH\x00R\x06remove\x12\x19\n" +
+	"\agive_up\x18\x06 \x01(\bH\x00R\x06giveUp\x12\x15\n" +
+	"\x06ttl_ms\x18\a \x01(\x03R\x05ttlMs\x12\x16\n" +
+	"\x06ticket\x18\b \x01(\fR\x06ticket\x12*\n" +
+	"\x04call\x18\x0f \x01(\v2\x16.ringleader.kv.v1.CallR\x04callB\b\n" +
+	"\x06result\"u\n" +
+	"\x0eUpdateResponse\x12\x18\n" +
+	"\aapplied\x18\x01 \x01(\bR\aapplied\x121\n" +
+	"\acurrent\x18\x02 \x01(\v2\x17.ringleader.kv.v1.ValueR\acurrent\x12\x16\n" +
+	"\x06ticket\x18\x03 \x01(\fR\x06ticket\"s\n" +
 	"\tCondition\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\aversion\x18\x02 \x01(\x04H\x00R\aversion\x12\x18\n" +
-	"\x06exists\x18\x03 \x01(\bH\x00R\x06existsB\x06\n" +
-	"\x04test\"^\n" +
+	"\x06exists\x18\x03 \x01(\bH\x00R\x06exists\x12\x16\n" +
+	"\x06bucket\x18\x04 \x01(\tR\x06bucketB\x06\n" +
+	"\x04test\"\xa7\x01\n" +
 	"\x05Write\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x15\n" +
 	"\x06ttl_ms\x18\x03 \x01(\x03R\x05ttlMs\x12\x16\n" +
-	"\x06remove\x18\x04 \x01(\bR\x06remove\"\xf2\x01\n" +
+	"\x06remove\x18\x04 \x01(\bR\x06remove\x12!\n" +
+	"\tincrement\x18\x05 \x01(\x03H\x00R\tincrement\x88\x01\x01\x12\x16\n" +
+	"\x06bucket\x18\x06 \x01(\tR\x06bucketB\f\n" +
+	"\n" +
+	"_increment\"\x9b\x02\n" +
 	"\rCommitRequest\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12;\n" +
 	"\n" +
 	"conditions\x18\x02 \x03(\v2\x1b.ringleader.kv.v1.ConditionR\n" +
 	"conditions\x12/\n" +
 	"\x06writes\x18\x03 \x03(\v2\x17.ringleader.kv.v1.WriteR\x06writes\x12/\n" +
-	"\x05locks\x18\x04 \x03(\v2\x19.ringleader.kv.v1.HoldingR\x05locks\x12*\n" +
+	"\x05locks\x18\x04 \x03(\v2\x19.ringleader.kv.v1.HoldingR\x05locks\x12'\n" +
+	"\x0freports_failure\x18\x05 \x01(\bR\x0ereportsFailure\x12*\n" +
 	"\x04call\x18\x0f \x01(\v2\x16.ringleader.kv.v1.CallR\x04call\"\x88\x01\n" +
 	"\x11BatchWriteRequest\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12/\n" +
@@ -2653,7 +3408,28 @@ const file_ringleader_kv_v1_kv_proto_rawDesc = "" +
 	"\x05reset\x18\x01 \x01(\bR\x05reset\x121\n" +
 	"\aentries\x18\x02 \x03(\v2\x17.ringleader.kv.v1.EntryR\aentries\x12\x18\n" +
 	"\adeleted\x18\x03 \x03(\tR\adeleted\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"4\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\x8c\x01\n" +
+	"\x0eChangesRequest\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x16\n" +
+	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x1e\n" +
+	"\n" +
+	"heartbeats\x18\x0f \x01(\bR\n" +
+	"heartbeats\"\xad\x01\n" +
+	"\x06Change\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x19\n" +
+	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01\x12 \n" +
+	"\told_value\x18\x03 \x01(\fH\x01R\boldValue\x88\x01\x01\x12\x18\n" +
+	"\aexpired\x18\x04 \x01(\bR\aexpired\x12\"\n" +
+	"\rexpires_at_ms\x18\x05 \x01(\x03R\vexpiresAtMsB\b\n" +
+	"\x06_valueB\f\n" +
+	"\n" +
+	"_old_value\"\x8a\x01\n" +
+	"\x0fChangesResponse\x122\n" +
+	"\achanges\x18\x01 \x03(\v2\x18.ringleader.kv.v1.ChangeR\achanges\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\tR\bposition\x12'\n" +
+	"\x0frenews_position\x18\x03 \x01(\bR\x0erenewsPosition\"4\n" +
 	"\bLockName\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\tR\x05table\"Q\n" +
@@ -2711,24 +3487,27 @@ const file_ringleader_kv_v1_kv_proto_rawDesc = "" +
 	"\fis_too_large\x18\x05 \x01(\bR\n" +
 	"isTooLarge\"G\n" +
 	"\rCallsResponse\x126\n" +
-	"\aresults\x18\x01 \x03(\v2\x1c.ringleader.kv.v1.CallResultR\aresults2\x99\v\n" +
+	"\aresults\x18\x01 \x03(\v2\x1c.ringleader.kv.v1.CallResultR\aresults2\xff\f\n" +
 	"\bKeyValue\x12W\n" +
 	"\n" +
 	"OpenBucket\x12#.ringleader.kv.v1.OpenBucketRequest\x1a$.ringleader.kv.v1.OpenBucketResponse\x12<\n" +
 	"\x03Get\x12\x1c.ringleader.kv.v1.GetRequest\x1a\x17.ringleader.kv.v1.Value\x12Q\n" +
 	"\bBatchGet\x12!.ringleader.kv.v1.BatchGetRequest\x1a\".ringleader.kv.v1.BatchGetResponse\x12E\n" +
-	"\x04List\x12\x1d.ringleader.kv.v1.ListRequest\x1a\x1e.ringleader.kv.v1.ListResponse\x12;\n" +
+	"\x04List\x12\x1d.ringleader.kv.v1.ListRequest\x1a\x1e.ringleader.kv.v1.ListResponse\x12E\n" +
+	"\x04Page\x12\x1d.ringleader.kv.v1.PageRequest\x1a\x1e.ringleader.kv.v1.PageResponse\x12;\n" +
 	"\x03Put\x12\x1c.ringleader.kv.v1.PutRequest\x1a\x16.ringleader.kv.v1.Done\x12A\n" +
 	"\x06Delete\x12\x1f.ringleader.kv.v1.DeleteRequest\x1a\x16.ringleader.kv.v1.Done\x12T\n" +
 	"\tIncrement\x12\".ringleader.kv.v1.IncrementRequest\x1a#.ringleader.kv.v1.IncrementResponse\x12?\n" +
-	"\x05Touch\x12\x1e.ringleader.kv.v1.TouchRequest\x1a\x16.ringleader.kv.v1.Done\x12A\n" +
+	"\x05Touch\x12\x1e.ringleader.kv.v1.TouchRequest\x1a\x16.ringleader.kv.v1.Done\x12K\n" +
+	"\x06Update\x12\x1f.ringleader.kv.v1.UpdateRequest\x1a .ringleader.kv.v1.UpdateResponse\x12A\n" +
 	"\x06Commit\x12\x1f.ringleader.kv.v1.CommitRequest\x1a\x16.ringleader.kv.v1.Done\x12I\n" +
 	"\n" +
 	"BatchWrite\x12#.ringleader.kv.v1.BatchWriteRequest\x1a\x16.ringleader.kv.v1.Done\x12]\n" +
 	"\fDeletePrefix\x12%.ringleader.kv.v1.DeletePrefixRequest\x1a&.ringleader.kv.v1.DeletePrefixResponse\x12=\n" +
 	"\x04Keep\x12\x1d.ringleader.kv.v1.KeepRequest\x1a\x16.ringleader.kv.v1.Done\x12J\n" +
 	"\x05Watch\x12\x1e.ringleader.kv.v1.WatchRequest\x1a\x1f.ringleader.kv.v1.WatchResponse0\x01\x12\\\n" +
-	"\vWatchPrefix\x12$.ringleader.kv.v1.WatchPrefixRequest\x1a%.ringleader.kv.v1.WatchPrefixResponse0\x01\x12G\n" +
+	"\vWatchPrefix\x12$.ringleader.kv.v1.WatchPrefixRequest\x1a%.ringleader.kv.v1.WatchPrefixResponse0\x01\x12P\n" +
+	"\aChanges\x12 .ringleader.kv.v1.ChangesRequest\x1a!.ringleader.kv.v1.ChangesResponse0\x01\x12G\n" +
 	"\x04Lock\x12\x1d.ringleader.kv.v1.LockRequest\x1a\x1e.ringleader.kv.v1.LockResponse0\x01\x12?\n" +
 	"\x05Renew\x12\x1e.ringleader.kv.v1.RenewRequest\x1a\x16.ringleader.kv.v1.Done\x12A\n" +
 	"\x06Unlock\x12\x1f.ringleader.kv.v1.UnlockRequest\x1a\x16.ringleader.kv.v1.Done\x12V\n" +
@@ -2748,121 +3527,141 @@ func file_ringleader_kv_v1_kv_proto_rawDescGZIP() []byte {
 	return file_ringleader_kv_v1_kv_proto_rawDescData
 }
 
-var file_ringleader_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_ringleader_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_ringleader_kv_v1_kv_proto_goTypes = []any{
 	(*Call)(nil),                 // 0: ringleader.kv.v1.Call
 	(*Done)(nil),                 // 1: ringleader.kv.v1.Done
-	(*Value)(nil),                // 2: ringleader.kv.v1.Value
-	(*Entry)(nil),                // 3: ringleader.kv.v1.Entry
-	(*OpenBucketRequest)(nil),    // 4: ringleader.kv.v1.OpenBucketRequest
-	(*OpenBucketResponse)(nil),   // 5: ringleader.kv.v1.OpenBucketResponse
-	(*GetRequest)(nil),           // 6: ringleader.kv.v1.GetRequest
-	(*BatchGetRequest)(nil),      // 7: ringleader.kv.v1.BatchGetRequest
-	(*BatchGetResponse)(nil),     // 8: ringleader.kv.v1.BatchGetResponse
-	(*ListRequest)(nil),          // 9: ringleader.kv.v1.ListRequest
-	(*ListResponse)(nil),         // 10: ringleader.kv.v1.ListResponse
-	(*PutRequest)(nil),           // 11: ringleader.kv.v1.PutRequest
-	(*DeleteRequest)(nil),        // 12: ringleader.kv.v1.DeleteRequest
-	(*IncrementRequest)(nil),     // 13: ringleader.kv.v1.IncrementRequest
-	(*IncrementResponse)(nil),    // 14: ringleader.kv.v1.IncrementResponse
-	(*TouchRequest)(nil),         // 15: ringleader.kv.v1.TouchRequest
-	(*Condition)(nil),            // 16: ringleader.kv.v1.Condition
-	(*Write)(nil),                // 17: ringleader.kv.v1.Write
-	(*CommitRequest)(nil),        // 18: ringleader.kv.v1.CommitRequest
-	(*BatchWriteRequest)(nil),    // 19: ringleader.kv.v1.BatchWriteRequest
-	(*DeletePrefixRequest)(nil),  // 20: ringleader.kv.v1.DeletePrefixRequest
-	(*DeletePrefixResponse)(nil), // 21: ringleader.kv.v1.DeletePrefixResponse
-	(*KeepRequest)(nil),          // 22: ringleader.kv.v1.KeepRequest
-	(*WatchRequest)(nil),         // 23: ringleader.kv.v1.WatchRequest
-	(*WatchResponse)(nil),        // 24: ringleader.kv.v1.WatchResponse
-	(*WatchPrefixRequest)(nil),   // 25: ringleader.kv.v1.WatchPrefixRequest
-	(*WatchPrefixResponse)(nil),  // 26: ringleader.kv.v1.WatchPrefixResponse
-	(*LockName)(nil),             // 27: ringleader.kv.v1.LockName
-	(*Holding)(nil),              // 28: ringleader.kv.v1.Holding
-	(*Place)(nil),                // 29: ringleader.kv.v1.Place
-	(*LockRequest)(nil),          // 30: ringleader.kv.v1.LockRequest
-	(*LockResponse)(nil),         // 31: ringleader.kv.v1.LockResponse
-	(*RenewRequest)(nil),         // 32: ringleader.kv.v1.RenewRequest
-	(*UnlockRequest)(nil),        // 33: ringleader.kv.v1.UnlockRequest
-	(*WatchLockRequest)(nil),     // 34: ringleader.kv.v1.WatchLockRequest
-	(*Holder)(nil),               // 35: ringleader.kv.v1.Holder
-	(*WatchLockResponse)(nil),    // 36: ringleader.kv.v1.WatchLockResponse
-	(*SharedCall)(nil),           // 37: ringleader.kv.v1.SharedCall
-	(*CallsRequest)(nil),         // 38: ringleader.kv.v1.CallsRequest
-	(*CallResult)(nil),           // 39: ringleader.kv.v1.CallResult
-	(*CallsResponse)(nil),        // 40: ringleader.kv.v1.CallsResponse
+	(*Failure)(nil),              // 2: ringleader.kv.v1.Failure
+	(*Value)(nil),                // 3: ringleader.kv.v1.Value
+	(*Entry)(nil),                // 4: ringleader.kv.v1.Entry
+	(*OpenBucketRequest)(nil),    // 5: ringleader.kv.v1.OpenBucketRequest
+	(*OpenBucketResponse)(nil),   // 6: ringleader.kv.v1.OpenBucketResponse
+	(*GetRequest)(nil),           // 7: ringleader.kv.v1.GetRequest
+	(*BatchGetRequest)(nil),      // 8: ringleader.kv.v1.BatchGetRequest
+	(*BatchGetResponse)(nil),     // 9: ringleader.kv.v1.BatchGetResponse
+	(*ListRequest)(nil),          // 10: ringleader.kv.v1.ListRequest
+	(*ListResponse)(nil),         // 11: ringleader.kv.v1.ListResponse
+	(*PageRequest)(nil),          // 12: ringleader.kv.v1.PageRequest
+	(*PageResponse)(nil),         // 13: ringleader.kv.v1.PageResponse
+	(*PutRequest)(nil),           // 14: ringleader.kv.v1.PutRequest
+	(*DeleteRequest)(nil),        // 15: ringleader.kv.v1.DeleteRequest
+	(*IncrementRequest)(nil),     // 16: ringleader.kv.v1.IncrementRequest
+	(*IncrementResponse)(nil),    // 17: ringleader.kv.v1.IncrementResponse
+	(*TouchRequest)(nil),         // 18: ringleader.kv.v1.TouchRequest
+	(*UpdateRequest)(nil),        // 19: ringleader.kv.v1.UpdateRequest
+	(*UpdateResponse)(nil),       // 20: ringleader.kv.v1.UpdateResponse
+	(*Condition)(nil),            // 21: ringleader.kv.v1.Condition
+	(*Write)(nil),                // 22: ringleader.kv.v1.Write
+	(*CommitRequest)(nil),        // 23: ringleader.kv.v1.CommitRequest
+	(*BatchWriteRequest)(nil),    // 24: ringleader.kv.v1.BatchWriteRequest
+	(*DeletePrefixRequest)(nil),  // 25: ringleader.kv.v1.DeletePrefixRequest
+	(*DeletePrefixResponse)(nil), // 26: ringleader.kv.v1.DeletePrefixResponse
+	(*KeepRequest)(nil),          // 27: ringleader.kv.v1.KeepRequest
+	(*WatchRequest)(nil),         // 28: ringleader.kv.v1.WatchRequest
+	(*WatchResponse)(nil),        // 29: ringleader.kv.v1.WatchResponse
+	(*WatchPrefixRequest)(nil),   // 30: ringleader.kv.v1.WatchPrefixRequest
+	(*WatchPrefixResponse)(nil),  // 31: ringleader.kv.v1.WatchPrefixResponse
+	(*ChangesRequest)(nil),       // 32: ringleader.kv.v1.ChangesRequest
+	(*Change)(nil),               // 33: ringleader.kv.v1.Change
+	(*ChangesResponse)(nil),      // 34: ringleader.kv.v1.ChangesResponse
+	(*LockName)(nil),             // 35: ringleader.kv.v1.LockName
+	(*Holding)(nil),              // 36: ringleader.kv.v1.Holding
+	(*Place)(nil),                // 37: ringleader.kv.v1.Place
+	(*LockRequest)(nil),          // 38: ringleader.kv.v1.LockRequest
+	(*LockResponse)(nil),         // 39: ringleader.kv.v1.LockResponse
+	(*RenewRequest)(nil),         // 40: ringleader.kv.v1.RenewRequest
+	(*UnlockRequest)(nil),        // 41: ringleader.kv.v1.UnlockRequest
+	(*WatchLockRequest)(nil),     // 42: ringleader.kv.v1.WatchLockRequest
+	(*Holder)(nil),               // 43: ringleader.kv.v1.Holder
+	(*WatchLockResponse)(nil),    // 44: ringleader.kv.v1.WatchLockResponse
+	(*SharedCall)(nil),           // 45: ringleader.kv.v1.SharedCall
+	(*CallsRequest)(nil),         // 46: ringleader.kv.v1.CallsRequest
+	(*CallResult)(nil),           // 47: ringleader.kv.v1.CallResult
+	(*CallsResponse)(nil),        // 48: ringleader.kv.v1.CallsResponse
 }
 var file_ringleader_kv_v1_kv_proto_depIdxs = []int32{
-	2,  // 0: ringleader.kv.v1.BatchGetResponse.values:type_name -> ringleader.kv.v1.Value
-	3,  // 1: ringleader.kv.v1.ListResponse.entries:type_name -> ringleader.kv.v1.Entry
-	0,  // 2: ringleader.kv.v1.PutRequest.call:type_name -> ringleader.kv.v1.Call
-	0,  // 3: ringleader.kv.v1.DeleteRequest.call:type_name -> ringleader.kv.v1.Call
-	0,  // 4: ringleader.kv.v1.IncrementRequest.call:type_name -> ringleader.kv.v1.Call
-	0,  // 5: ringleader.kv.v1.TouchRequest.call:type_name -> ringleader.kv.v1.Call
-	16, // 6: ringleader.kv.v1.CommitRequest.conditions:type_name -> ringleader.kv.v1.Condition
-	17, // 7: ringleader.kv.v1.CommitRequest.writes:type_name -> ringleader.kv.v1.Write
-	28, // 8: ringleader.kv.v1.CommitRequest.locks:type_name -> ringleader.kv.v1.Holding
-	0,  // 9: ringleader.kv.v1.CommitRequest.call:type_name -> ringleader.kv.v1.Call
-	17, // 10: ringleader.kv.v1.BatchWriteRequest.writes:type_name -> ringleader.kv.v1.Write
-	0,  // 11: ringleader.kv.v1.BatchWriteRequest.call:type_name -> ringleader.kv.v1.Call
-	0,  // 12: ringleader.kv.v1.KeepRequest.call:type_name -> ringleader.kv.v1.Call
-	2,  // 13: ringleader.kv.v1.WatchResponse.state:type_name -> ringleader.kv.v1.Value
-	3,  // 14: ringleader.kv.v1.WatchPrefixResponse.entries:type_name -> ringleader.kv.v1.Entry
-	27, // 15: ringleader.kv.v1.Holding.lock:type_name -> ringleader.kv.v1.LockName
-	27, // 16: ringleader.kv.v1.LockRequest.lock:type_name -> ringleader.kv.v1.LockName
-	29, // 17: ringleader.kv.v1.LockRequest.place:type_name -> ringleader.kv.v1.Place
-	29, // 18: ringleader.kv.v1.LockResponse.place:type_name -> ringleader.kv.v1.Place
-	28, // 19: ringleader.kv.v1.LockResponse.offer:type_name -> ringleader.kv.v1.Holding
-	28, // 20: ringleader.kv.v1.RenewRequest.holding:type_name -> ringleader.kv.v1.Holding
-	28, // 21: ringleader.kv.v1.UnlockRequest.holding:type_name -> ringleader.kv.v1.Holding
-	0,  // 22: ringleader.kv.v1.UnlockRequest.call:type_name -> ringleader.kv.v1.Call
-	27, // 23: ringleader.kv.v1.WatchLockRequest.lock:type_name -> ringleader.kv.v1.LockName
-	35, // 24: ringleader.kv.v1.WatchLockResponse.state:type_name -> ringleader.kv.v1.Holder
-	37, // 25: ringleader.kv.v1.CallsRequest.calls:type_name -> ringleader.kv.v1.SharedCall
-	39, // 26: ringleader.kv.v1.CallsResponse.results:type_name -> ringleader.kv.v1.CallResult
-	4,  // 27: ringleader.kv.v1.KeyValue.OpenBucket:input_type -> ringleader.kv.v1.OpenBucketRequest
-	6,  // 28: ringleader.kv.v1.KeyValue.Get:input_type -> ringleader.kv.v1.GetRequest
-	7,  // 29: ringleader.kv.v1.KeyValue.BatchGet:input_type -> ringleader.kv.v1.BatchGetRequest
-	9,  // 30: ringleader.kv.v1.KeyValue.List:input_type -> ringleader.kv.v1.ListRequest
-	11, // 31: ringleader.kv.v1.KeyValue.Put:input_type -> ringleader.kv.v1.PutRequest
-	12, // 32: ringleader.kv.v1.KeyValue.Delete:input_type -> ringleader.kv.v1.DeleteRequest
-	13, // 33: ringleader.kv.v1.KeyValue.Increment:input_type -> ringleader.kv.v1.IncrementRequest
-	15, // 34: ringleader.kv.v1.KeyValue.Touch:input_type -> ringleader.kv.v1.TouchRequest
-	18, // 35: ringleader.kv.v1.KeyValue.Commit:input_type -> ringleader.kv.v1.CommitRequest
-	19, // 36: ringleader.kv.v1.KeyValue.BatchWrite:input_type -> ringleader.kv.v1.BatchWriteRequest
-	20, // 37: ringleader.kv.v1.KeyValue.DeletePrefix:input_type -> ringleader.kv.v1.DeletePrefixRequest
-	22, // 38: ringleader.kv.v1.KeyValue.Keep:input_type -> ringleader.kv.v1.KeepRequest
-	23, // 39: ringleader.kv.v1.KeyValue.Watch:input_type -> ringleader.kv.v1.WatchRequest
-	25, // 40: ringleader.kv.v1.KeyValue.WatchPrefix:input_type -> ringleader.kv.v1.WatchPrefixRequest
-	30, // 41: ringleader.kv.v1.KeyValue.Lock:input_type -> ringleader.kv.v1.LockRequest
-	32, // 42: ringleader.kv.v1.KeyValue.Renew:input_type -> ringleader.kv.v1.RenewRequest
-	33, // 43: ringleader.kv.v1.KeyValue.Unlock:input_type -> ringleader.kv.v1.UnlockRequest
-	34, // 44: ringleader.kv.v1.KeyValue.WatchLock:input_type -> ringleader.kv.v1.WatchLockRequest
-	38, // 45: ringleader.kv.v1.KeyValue.Calls:input_type -> ringleader.kv.v1.CallsRequest
-	5,  // 46: ringleader.kv.v1.KeyValue.OpenBucket:output_type -> ringleader.kv.v1.OpenBucketResponse
-	2,  // 47: ringleader.kv.v1.KeyValue.Get:output_type -> ringleader.kv.v1.Value
-	8,  // 48: ringleader.kv.v1.KeyValue.BatchGet:output_type -> ringleader.kv.v1.BatchGetResponse
-	10, // 49: ringleader.kv.v1.KeyValue.List:output_type -> ringleader.kv.v1.ListResponse
-	1,  // 50: ringleader.kv.v1.KeyValue.Put:output_type -> ringleader.kv.v1.Done
-	1,  // 51: ringleader.kv.v1.KeyValue.Delete:output_type -> ringleader.kv.v1.Done
-	14, // 52: ringleader.kv.v1.KeyValue.Increment:output_type -> ringleader.kv.v1.IncrementResponse
-	1,  // 53: ringleader.kv.v1.KeyValue.Touch:output_type -> ringleader.kv.v1.Done
-	1,  // 54: ringleader.kv.v1.KeyValue.Commit:output_type -> ringleader.kv.v1.Done
-	1,  // 55: ringleader.kv.v1.KeyValue.BatchWrite:output_type -> ringleader.kv.v1.Done
-	21, // 56: ringleader.kv.v1.KeyValue.DeletePrefix:output_type -> ringleader.kv.v1.DeletePrefixResponse
-	1,  // 57: ringleader.kv.v1.KeyValue.Keep:output_type -> ringleader.kv.v1.Done
-	24, // 58: ringleader.kv.v1.KeyValue.Watch:output_type -> ringleader.kv.v1.WatchResponse
-	26, // 59: ringleader.kv.v1.KeyValue.WatchPrefix:output_type -> ringleader.kv.v1.WatchPrefixResponse
-	31, // 60: ringleader.kv.v1.KeyValue.Lock:output_type -> ringleader.kv.v1.LockResponse
-	1,  // 61: ringleader.kv.v1.KeyValue.Renew:output_type -> ringleader.kv.v1.Done
-	1,  // 62: ringleader.kv.v1.KeyValue.Unlock:output_type -> ringleader.kv.v1.Done
-	36, // 63: ringleader.kv.v1.KeyValue.WatchLock:output_type -> ringleader.kv.v1.WatchLockResponse
-	40, // 64: ringleader.kv.v1.KeyValue.Calls:output_type -> ringleader.kv.v1.CallsResponse
-	46, // [46:65] is the sub-list for method output_type
-	27, // [27:46] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	2,  // 0: ringleader.kv.v1.Done.failure:type_name -> ringleader.kv.v1.Failure
+	35, // 1: ringleader.kv.v1.Failure.lost_lock:type_name -> ringleader.kv.v1.LockName
+	3,  // 2: ringleader.kv.v1.BatchGetResponse.values:type_name -> ringleader.kv.v1.Value
+	4,  // 3: ringleader.kv.v1.ListResponse.entries:type_name -> ringleader.kv.v1.Entry
+	4,  // 4: ringleader.kv.v1.PageResponse.entries:type_name -> ringleader.kv.v1.Entry
+	0,  // 5: ringleader.kv.v1.PutRequest.call:type_name -> ringleader.kv.v1.Call
+	0,  // 6: ringleader.kv.v1.DeleteRequest.call:type_name -> ringleader.kv.v1.Call
+	0,  // 7: ringleader.kv.v1.IncrementRequest.call:type_name -> ringleader.kv.v1.Call
+	0,  // 8: ringleader.kv.v1.TouchRequest.call:type_name -> ringleader.kv.v1.Call
+	0,  // 9: ringleader.kv.v1.UpdateRequest.call:type_name -> ringleader.kv.v1.Call
+	3,  // 10: ringleader.kv.v1.UpdateResponse.current:type_name -> ringleader.kv.v1.Value
+	21, // 11: ringleader.kv.v1.CommitRequest.conditions:type_name -> ringleader.kv.v1.Condition
+	22, // 12: ringleader.kv.v1.CommitRequest.writes:type_name -> ringleader.kv.v1.Write
+	36, // 13: ringleader.kv.v1.CommitRequest.locks:type_name -> ringleader.kv.v1.Holding
+	0,  // 14: ringleader.kv.v1.CommitRequest.call:type_name -> ringleader.kv.v1.Call
+	22, // 15: ringleader.kv.v1.BatchWriteRequest.writes:type_name -> ringleader.kv.v1.Write
+	0,  // 16: ringleader.kv.v1.BatchWriteRequest.call:type_name -> ringleader.kv.v1.Call
+	0,  // 17: ringleader.kv.v1.KeepRequest.call:type_name -> ringleader.kv.v1.Call
+	3,  // 18: ringleader.kv.v1.WatchResponse.state:type_name -> ringleader.kv.v1.Value
+	4,  // 19: ringleader.kv.v1.WatchPrefixResponse.entries:type_name -> ringleader.kv.v1.Entry
+	33, // 20: ringleader.kv.v1.ChangesResponse.changes:type_name -> ringleader.kv.v1.Change
+	35, // 21: ringleader.kv.v1.Holding.lock:type_name -> ringleader.kv.v1.LockName
+	35, // 22: ringleader.kv.v1.LockRequest.lock:type_name -> ringleader.kv.v1.LockName
+	37, // 23: ringleader.kv.v1.LockRequest.place:type_name -> ringleader.kv.v1.Place
+	37, // 24: ringleader.kv.v1.LockResponse.place:type_name -> ringleader.kv.v1.Place
+	36, // 25: ringleader.kv.v1.LockResponse.offer:type_name -> ringleader.kv.v1.Holding
+	36, // 26: ringleader.kv.v1.RenewRequest.holding:type_name -> ringleader.kv.v1.Holding
+	36, // 27: ringleader.kv.v1.UnlockRequest.holding:type_name -> ringleader.kv.v1.Holding
+	0,  // 28: ringleader.kv.v1.UnlockRequest.call:type_name -> ringleader.kv.v1.Call
+	35, // 29: ringleader.kv.v1.WatchLockRequest.lock:type_name -> ringleader.kv.v1.LockName
+	43, // 30: ringleader.kv.v1.WatchLockResponse.state:type_name -> ringleader.kv.v1.Holder
+	45, // 31: ringleader.kv.v1.CallsRequest.calls:type_name -> ringleader.kv.v1.SharedCall
+	47, // 32: ringleader.kv.v1.CallsResponse.results:type_name -> ringleader.kv.v1.CallResult
+	5,  // 33: ringleader.kv.v1.KeyValue.OpenBucket:input_type -> ringleader.kv.v1.OpenBucketRequest
+	7,  // 34: ringleader.kv.v1.KeyValue.Get:input_type -> ringleader.kv.v1.GetRequest
+	8,  // 35: ringleader.kv.v1.KeyValue.BatchGet:input_type -> ringleader.kv.v1.BatchGetRequest
+	10, // 36: ringleader.kv.v1.KeyValue.List:input_type -> ringleader.kv.v1.ListRequest
+	12, // 37: ringleader.kv.v1.KeyValue.Page:input_type -> ringleader.kv.v1.PageRequest
+	14, // 38: ringleader.kv.v1.KeyValue.Put:input_type -> ringleader.kv.v1.PutRequest
+	15, // 39: ringleader.kv.v1.KeyValue.Delete:input_type -> ringleader.kv.v1.DeleteRequest
+	16, // 40: ringleader.kv.v1.KeyValue.Increment:input_type -> ringleader.kv.v1.IncrementRequest
+	18, // 41: ringleader.kv.v1.KeyValue.Touch:input_type -> ringleader.kv.v1.TouchRequest
+	19, // 42: ringleader.kv.v1.KeyValue.Update:input_type -> ringleader.kv.v1.UpdateRequest
+	23, // 43: ringleader.kv.v1.KeyValue.Commit:input_type -> ringleader.kv.v1.CommitRequest
+	24, // 44: ringleader.kv.v1.KeyValue.BatchWrite:input_type -> ringleader.kv.v1.BatchWriteRequest
+	25, // 45: ringleader.kv.v1.KeyValue.DeletePrefix:input_type -> ringleader.kv.v1.DeletePrefixRequest
+	27, // 46: ringleader.kv.v1.KeyValue.Keep:input_type -> ringleader.kv.v1.KeepRequest
+	28, // 47: ringleader.kv.v1.KeyValue.Watch:input_type -> ringleader.kv.v1.WatchRequest
+	30, // 48: ringleader.kv.v1.KeyValue.WatchPrefix:input_type -> ringleader.kv.v1.WatchPrefixRequest
+	32, // 49: ringleader.kv.v1.KeyValue.Changes:input_type -> ringleader.kv.v1.ChangesRequest
+	38, // 50: ringleader.kv.v1.KeyValue.Lock:input_type -> ringleader.kv.v1.LockRequest
+	40, // 51: ringleader.kv.v1.KeyValue.Renew:input_type -> ringleader.kv.v1.RenewRequest
+	41, // 52: ringleader.kv.v1.KeyValue.Unlock:input_type -> ringleader.kv.v1.UnlockRequest
+	42, // 53: ringleader.kv.v1.KeyValue.WatchLock:input_type -> ringleader.kv.v1.WatchLockRequest
+	46, // 54: ringleader.kv.v1.KeyValue.Calls:input_type -> ringleader.kv.v1.CallsRequest
+	6,  // 55: ringleader.kv.v1.KeyValue.OpenBucket:output_type -> ringleader.kv.v1.OpenBucketResponse
+	3,  // 56: ringleader.kv.v1.KeyValue.Get:output_type -> ringleader.kv.v1.Value
+	9,  // 57: ringleader.kv.v1.KeyValue.BatchGet:output_type -> ringleader.kv.v1.BatchGetResponse
+	11, // 58: ringleader.kv.v1.KeyValue.List:output_type -> ringleader.kv.v1.ListResponse
+	13, // 59: ringleader.kv.v1.KeyValue.Page:output_type -> ringleader.kv.v1.PageResponse
+	1,  // 60: ringleader.kv.v1.KeyValue.Put:output_type -> ringleader.kv.v1.Done
+	1,  // 61: ringleader.kv.v1.KeyValue.Delete:output_type -> ringleader.kv.v1.Done
+	17, // 62: ringleader.kv.v1.KeyValue.Increment:output_type -> ringleader.kv.v1.IncrementResponse
+	1,  // 63: ringleader.kv.v1.KeyValue.Touch:output_type -> ringleader.kv.v1.Done
+	20, // 64: ringleader.kv.v1.KeyValue.Update:output_type -> ringleader.kv.v1.UpdateResponse
+	1,  // 65: ringleader.kv.v1.KeyValue.Commit:output_type -> ringleader.kv.v1.Done
+	1,  // 66: ringleader.kv.v1.KeyValue.BatchWrite:output_type -> ringleader.kv.v1.Done
+	26, // 67: ringleader.kv.v1.KeyValue.DeletePrefix:output_type -> ringleader.kv.v1.DeletePrefixResponse
+	1,  // 68: ringleader.kv.v1.KeyValue.Keep:output_type -> ringleader.kv.v1.Done
+	29, // 69: ringleader.kv.v1.KeyValue.Watch:output_type -> ringleader.kv.v1.WatchResponse
+	31, // 70: ringleader.kv.v1.KeyValue.WatchPrefix:output_type -> ringleader.kv.v1.WatchPrefixResponse
+	34, // 71: ringleader.kv.v1.KeyValue.Changes:output_type -> ringleader.kv.v1.ChangesResponse
+	39, // 72: ringleader.kv.v1.KeyValue.Lock:output_type -> ringleader.kv.v1.LockResponse
+	1,  // 73: ringleader.kv.v1.KeyValue.Renew:output_type -> ringleader.kv.v1.Done
+	1,  // 74: ringleader.kv.v1.KeyValue.Unlock:output_type -> ringleader.kv.v1.Done
+	44, // 75: ringleader.kv.v1.KeyValue.WatchLock:output_type -> ringleader.kv.v1.WatchLockResponse
+	48, // 76: ringleader.kv.v1.KeyValue.Calls:output_type -> ringleader.kv.v1.CallsResponse
+	55, // [55:77] is the sub-list for method output_type
+	33, // [33:55] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_ringleader_kv_v1_kv_proto_init() }
@@ -2870,24 +3669,31 @@ func file_ringleader_kv_v1_kv_proto_init() {
 	if File_ringleader_kv_v1_kv_proto != nil {
 		return
 	}
-	file_ringleader_kv_v1_kv_proto_msgTypes[11].OneofWrappers = []any{}
-	file_ringleader_kv_v1_kv_proto_msgTypes[12].OneofWrappers = []any{
+	file_ringleader_kv_v1_kv_proto_msgTypes[14].OneofWrappers = []any{}
+	file_ringleader_kv_v1_kv_proto_msgTypes[15].OneofWrappers = []any{
 		(*DeleteRequest_IfVersion)(nil),
 		(*DeleteRequest_IfOwner)(nil),
 	}
-	file_ringleader_kv_v1_kv_proto_msgTypes[13].OneofWrappers = []any{}
-	file_ringleader_kv_v1_kv_proto_msgTypes[16].OneofWrappers = []any{
+	file_ringleader_kv_v1_kv_proto_msgTypes[16].OneofWrappers = []any{}
+	file_ringleader_kv_v1_kv_proto_msgTypes[19].OneofWrappers = []any{
+		(*UpdateRequest_Value)(nil),
+		(*UpdateRequest_Remove)(nil),
+		(*UpdateRequest_GiveUp)(nil),
+	}
+	file_ringleader_kv_v1_kv_proto_msgTypes[21].OneofWrappers = []any{
 		(*Condition_Version)(nil),
 		(*Condition_Exists)(nil),
 	}
-	file_ringleader_kv_v1_kv_proto_msgTypes[30].OneofWrappers = []any{}
+	file_ringleader_kv_v1_kv_proto_msgTypes[22].OneofWrappers = []any{}
+	file_ringleader_kv_v1_kv_proto_msgTypes[33].OneofWrappers = []any{}
+	file_ringleader_kv_v1_kv_proto_msgTypes[38].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringleader_kv_v1_kv_proto_rawDesc), len(file_ringleader_kv_v1_kv_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   41,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

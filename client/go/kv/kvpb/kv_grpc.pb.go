@@ -9,6 +9,7 @@
 //   INVALID_ARGUMENT     The call never succeeds as it is.
 //   FAILED_PRECONDITION  A condition does not hold, or a lock or a kept key is lost.
 //   NOT_FOUND            The bucket does not exist. A missing key is not an error.
+//   OUT_OF_RANGE         A feed cannot continue from its position.
 //   UNAUTHENTICATED, PERMISSION_DENIED
 //   UNIMPLEMENTED        The server or the cluster's version is older than this service, or the call is compressed.
 //   UNAVAILABLE, UNKNOWN, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, ABORTED, CANCELLED
@@ -52,16 +53,19 @@ const (
 	KeyValue_Get_FullMethodName          = "/ringleader.kv.v1.KeyValue/Get"
 	KeyValue_BatchGet_FullMethodName     = "/ringleader.kv.v1.KeyValue/BatchGet"
 	KeyValue_List_FullMethodName         = "/ringleader.kv.v1.KeyValue/List"
+	KeyValue_Page_FullMethodName         = "/ringleader.kv.v1.KeyValue/Page"
 	KeyValue_Put_FullMethodName          = "/ringleader.kv.v1.KeyValue/Put"
 	KeyValue_Delete_FullMethodName       = "/ringleader.kv.v1.KeyValue/Delete"
 	KeyValue_Increment_FullMethodName    = "/ringleader.kv.v1.KeyValue/Increment"
 	KeyValue_Touch_FullMethodName        = "/ringleader.kv.v1.KeyValue/Touch"
+	KeyValue_Update_FullMethodName       = "/ringleader.kv.v1.KeyValue/Update"
 	KeyValue_Commit_FullMethodName       = "/ringleader.kv.v1.KeyValue/Commit"
 	KeyValue_BatchWrite_FullMethodName   = "/ringleader.kv.v1.KeyValue/BatchWrite"
 	KeyValue_DeletePrefix_FullMethodName = "/ringleader.kv.v1.KeyValue/DeletePrefix"
 	KeyValue_Keep_FullMethodName         = "/ringleader.kv.v1.KeyValue/Keep"
 	KeyValue_Watch_FullMethodName        = "/ringleader.kv.v1.KeyValue/Watch"
 	KeyValue_WatchPrefix_FullMethodName  = "/ringleader.kv.v1.KeyValue/WatchPrefix"
+	KeyValue_Changes_FullMethodName      = "/ringleader.kv.v1.KeyValue/Changes"
 	KeyValue_Lock_FullMethodName         = "/ringleader.kv.v1.KeyValue/Lock"
 	KeyValue_Renew_FullMethodName        = "/ringleader.kv.v1.KeyValue/Renew"
 	KeyValue_Unlock_FullMethodName       = "/ringleader.kv.v1.KeyValue/Unlock"
@@ -79,10 +83,12 @@ type KeyValueClient interface {
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*Value, error)
 	// Its response may have 40 MB, which is above gRPC's default limit.
 	BatchGet(ctx context.Context, in *BatchGetRequest, opts ...grpc.CallOption) (*BatchGetResponse, error)
-	// Returns one page of a prefix. An ordered bucket sorts it. With values, all pages are one state, or a page fails, so
-	// use them only after the last one. In a hashed bucket, FAILED_PRECONDITION means that the prefix was written since
-	// an earlier page; list it again from its start.
+	// Returns a whole prefix in the order of its keys, in several responses. With values, they are one state together, so
+	// use them only after the last one. ABORTED and FAILED_PRECONDITION mean that this state is gone; list the prefix
+	// again from its start.
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
+	// Returns the entries of a prefix that follow a key. It costs the same at any place in the prefix.
+	Page(ctx context.Context, in *PageRequest, opts ...grpc.CallOption) (*PageResponse, error)
 	// Replaces a value and its lifetime.
 	Put(ctx context.Context, in *PutRequest, opts ...grpc.CallOption) (*Done, error)
 	Delete(ctx context.Context, in *DeleteRequest, opts ...grpc.CallOption) (*Done, error)
@@ -90,6 +96,10 @@ type KeyValueClient interface {
 	Increment(ctx context.Context, in *IncrementRequest, opts ...grpc.CallOption) (*IncrementResponse, error)
 	// Gives a value a new lifetime. Fails with FAILED_PRECONDITION if the key is missing.
 	Touch(ctx context.Context, in *TouchRequest, opts ...grpc.CallOption) (*Done, error)
+	// Takes one step of changing a value by a function. Get the value, and send the function's result with the version.
+	// If the key has changed, the response has its new state and a ticket. Send the result for that state with the ticket
+	// and a new `call`. A ticket gives the caller its turn: other writers of the key then wait for up to a second.
+	Update(ctx context.Context, in *UpdateRequest, opts ...grpc.CallOption) (*UpdateResponse, error)
 	// Applies all writes if all conditions hold, and otherwise none.
 	Commit(ctx context.Context, in *CommitRequest, opts ...grpc.CallOption) (*Done, error)
 	// Applies independent writes. It fails with UNKNOWN if only some were applied.
@@ -102,8 +112,11 @@ type KeyValueClient interface {
 	// A watch sends the current state, and then later ones. It may skip states, and always ends on the newest. The stream
 	// ends with an error if the server cannot read; call again, and compare the new state with the last one.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
-	// Needs an ordered bucket, and a prefix of up to 32 MiB.
+	// Follows a prefix of up to 32 MiB.
 	WatchPrefix(ctx context.Context, in *WatchPrefixRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchPrefixResponse], error)
+	// Sends every change of a prefix once, and those of one key in order. The bucket needs `history`. After an error,
+	// call any server with the last position. OUT_OF_RANGE means that changes after that position are gone.
+	Changes(ctx context.Context, in *ChangesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ChangesResponse], error)
 	// Waits in the queue of a lock, and sends a message each second. The last message is an offer, which Renew must
 	// accept within 3 seconds. Fails with FAILED_PRECONDITION after `wait_ms`. When another waiter seems dead, the stream
 	// ends with UNAVAILABLE; call again with the last place.
@@ -167,6 +180,16 @@ func (c *keyValueClient) List(ctx context.Context, in *ListRequest, opts ...grpc
 	return out, nil
 }
 
+func (c *keyValueClient) Page(ctx context.Context, in *PageRequest, opts ...grpc.CallOption) (*PageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PageResponse)
+	err := c.cc.Invoke(ctx, KeyValue_Page_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *keyValueClient) Put(ctx context.Context, in *PutRequest, opts ...grpc.CallOption) (*Done, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Done)
@@ -201,6 +224,16 @@ func (c *keyValueClient) Touch(ctx context.Context, in *TouchRequest, opts ...gr
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Done)
 	err := c.cc.Invoke(ctx, KeyValue_Touch_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *keyValueClient) Update(ctx context.Context, in *UpdateRequest, opts ...grpc.CallOption) (*UpdateResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpdateResponse)
+	err := c.cc.Invoke(ctx, KeyValue_Update_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -285,9 +318,28 @@ func (c *keyValueClient) WatchPrefix(ctx context.Context, in *WatchPrefixRequest
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KeyValue_WatchPrefixClient = grpc.ServerStreamingClient[WatchPrefixResponse]
 
+func (c *keyValueClient) Changes(ctx context.Context, in *ChangesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ChangesResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[2], KeyValue_Changes_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ChangesRequest, ChangesResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type KeyValue_ChangesClient = grpc.ServerStreamingClient[ChangesResponse]
+
 func (c *keyValueClient) Lock(ctx context.Context, in *LockRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[LockResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[2], KeyValue_Lock_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[3], KeyValue_Lock_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -326,7 +378,7 @@ func (c *keyValueClient) Unlock(ctx context.Context, in *UnlockRequest, opts ...
 
 func (c *keyValueClient) WatchLock(ctx context.Context, in *WatchLockRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchLockResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[3], KeyValue_WatchLock_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[4], KeyValue_WatchLock_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -345,7 +397,7 @@ type KeyValue_WatchLockClient = grpc.ServerStreamingClient[WatchLockResponse]
 
 func (c *keyValueClient) Calls(ctx context.Context, in *CallsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CallsResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[4], KeyValue_Calls_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[5], KeyValue_Calls_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -372,10 +424,12 @@ type KeyValueServer interface {
 	Get(context.Context, *GetRequest) (*Value, error)
 	// Its response may have 40 MB, which is above gRPC's default limit.
 	BatchGet(context.Context, *BatchGetRequest) (*BatchGetResponse, error)
-	// Returns one page of a prefix. An ordered bucket sorts it. With values, all pages are one state, or a page fails, so
-	// use them only after the last one. In a hashed bucket, FAILED_PRECONDITION means that the prefix was written since
-	// an earlier page; list it again from its start.
+	// Returns a whole prefix in the order of its keys, in several responses. With values, they are one state together, so
+	// use them only after the last one. ABORTED and FAILED_PRECONDITION mean that this state is gone; list the prefix
+	// again from its start.
 	List(context.Context, *ListRequest) (*ListResponse, error)
+	// Returns the entries of a prefix that follow a key. It costs the same at any place in the prefix.
+	Page(context.Context, *PageRequest) (*PageResponse, error)
 	// Replaces a value and its lifetime.
 	Put(context.Context, *PutRequest) (*Done, error)
 	Delete(context.Context, *DeleteRequest) (*Done, error)
@@ -383,6 +437,10 @@ type KeyValueServer interface {
 	Increment(context.Context, *IncrementRequest) (*IncrementResponse, error)
 	// Gives a value a new lifetime. Fails with FAILED_PRECONDITION if the key is missing.
 	Touch(context.Context, *TouchRequest) (*Done, error)
+	// Takes one step of changing a value by a function. Get the value, and send the function's result with the version.
+	// If the key has changed, the response has its new state and a ticket. Send the result for that state with the ticket
+	// and a new `call`. A ticket gives the caller its turn: other writers of the key then wait for up to a second.
+	Update(context.Context, *UpdateRequest) (*UpdateResponse, error)
 	// Applies all writes if all conditions hold, and otherwise none.
 	Commit(context.Context, *CommitRequest) (*Done, error)
 	// Applies independent writes. It fails with UNKNOWN if only some were applied.
@@ -395,8 +453,11 @@ type KeyValueServer interface {
 	// A watch sends the current state, and then later ones. It may skip states, and always ends on the newest. The stream
 	// ends with an error if the server cannot read; call again, and compare the new state with the last one.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
-	// Needs an ordered bucket, and a prefix of up to 32 MiB.
+	// Follows a prefix of up to 32 MiB.
 	WatchPrefix(*WatchPrefixRequest, grpc.ServerStreamingServer[WatchPrefixResponse]) error
+	// Sends every change of a prefix once, and those of one key in order. The bucket needs `history`. After an error,
+	// call any server with the last position. OUT_OF_RANGE means that changes after that position are gone.
+	Changes(*ChangesRequest, grpc.ServerStreamingServer[ChangesResponse]) error
 	// Waits in the queue of a lock, and sends a message each second. The last message is an offer, which Renew must
 	// accept within 3 seconds. Fails with FAILED_PRECONDITION after `wait_ms`. When another waiter seems dead, the stream
 	// ends with UNAVAILABLE; call again with the last place.
@@ -432,6 +493,9 @@ func (UnimplementedKeyValueServer) BatchGet(context.Context, *BatchGetRequest) (
 func (UnimplementedKeyValueServer) List(context.Context, *ListRequest) (*ListResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method List not implemented")
 }
+func (UnimplementedKeyValueServer) Page(context.Context, *PageRequest) (*PageResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method Page not implemented")
+}
 func (UnimplementedKeyValueServer) Put(context.Context, *PutRequest) (*Done, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Put not implemented")
 }
@@ -443,6 +507,9 @@ func (UnimplementedKeyValueServer) Increment(context.Context, *IncrementRequest)
 }
 func (UnimplementedKeyValueServer) Touch(context.Context, *TouchRequest) (*Done, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Touch not implemented")
+}
+func (UnimplementedKeyValueServer) Update(context.Context, *UpdateRequest) (*UpdateResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method Update not implemented")
 }
 func (UnimplementedKeyValueServer) Commit(context.Context, *CommitRequest) (*Done, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Commit not implemented")
@@ -461,6 +528,9 @@ func (UnimplementedKeyValueServer) Watch(*WatchRequest, grpc.ServerStreamingServ
 }
 func (UnimplementedKeyValueServer) WatchPrefix(*WatchPrefixRequest, grpc.ServerStreamingServer[WatchPrefixResponse]) error {
 	return status.Errorf(codes.Unimplemented, "method WatchPrefix not implemented")
+}
+func (UnimplementedKeyValueServer) Changes(*ChangesRequest, grpc.ServerStreamingServer[ChangesResponse]) error {
+	return status.Errorf(codes.Unimplemented, "method Changes not implemented")
 }
 func (UnimplementedKeyValueServer) Lock(*LockRequest, grpc.ServerStreamingServer[LockResponse]) error {
 	return status.Errorf(codes.Unimplemented, "method Lock not implemented")
@@ -570,6 +640,24 @@ func _KeyValue_List_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _KeyValue_Page_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(KeyValueServer).Page(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: KeyValue_Page_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(KeyValueServer).Page(ctx, req.(*PageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _KeyValue_Put_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PutRequest)
 	if err := dec(in); err != nil {
@@ -638,6 +726,24 @@ func _KeyValue_Touch_Handler(srv interface{}, ctx context.Context, dec func(inte
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(KeyValueServer).Touch(ctx, req.(*TouchRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _KeyValue_Update_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(KeyValueServer).Update(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: KeyValue_Update_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(KeyValueServer).Update(ctx, req.(*UpdateRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -736,6 +842,17 @@ func _KeyValue_WatchPrefix_Handler(srv interface{}, stream grpc.ServerStream) er
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KeyValue_WatchPrefixServer = grpc.ServerStreamingServer[WatchPrefixResponse]
 
+func _KeyValue_Changes_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(ChangesRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(KeyValueServer).Changes(m, &grpc.GenericServerStream[ChangesRequest, ChangesResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type KeyValue_ChangesServer = grpc.ServerStreamingServer[ChangesResponse]
+
 func _KeyValue_Lock_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(LockRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -829,6 +946,10 @@ var KeyValue_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _KeyValue_List_Handler,
 		},
 		{
+			MethodName: "Page",
+			Handler:    _KeyValue_Page_Handler,
+		},
+		{
 			MethodName: "Put",
 			Handler:    _KeyValue_Put_Handler,
 		},
@@ -843,6 +964,10 @@ var KeyValue_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Touch",
 			Handler:    _KeyValue_Touch_Handler,
+		},
+		{
+			MethodName: "Update",
+			Handler:    _KeyValue_Update_Handler,
 		},
 		{
 			MethodName: "Commit",
@@ -878,6 +1003,11 @@ var KeyValue_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "WatchPrefix",
 			Handler:       _KeyValue_WatchPrefix_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "Changes",
+			Handler:       _KeyValue_Changes_Handler,
 			ServerStreams: true,
 		},
 		{
