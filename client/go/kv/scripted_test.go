@@ -7,6 +7,7 @@ import (
 	"net"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -138,10 +139,17 @@ func equal[T comparable](t *testing.T, got []T, want ...T) {
 func hasKinds(t *testing.T, err error, kinds ...error) {
 	t.Helper()
 	for _, kind := range []error{ErrInvalid, ErrConditionFailed, ErrNotFound, ErrAccessDenied, ErrUnavailable,
-		ErrUnknownOutcome, ErrLost, ErrClosed, context.Canceled, context.DeadlineExceeded} {
+		ErrUnknownOutcome, ErrLost, ErrClosed, ErrFenceLost, ErrPositionLost, context.Canceled, context.DeadlineExceeded} {
 		if errors.Is(err, kind) != slices.Contains(kinds, kind) || (len(kinds) == 0 && err != nil) {
 			t.Fatalf("got %v, want %v", err, kinds)
 		}
+	}
+}
+
+func mentions(t *testing.T, err error, words string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), words) {
+		t.Fatalf("got %v, want an error with %s", err, words)
 	}
 }
 

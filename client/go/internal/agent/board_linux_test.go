@@ -47,3 +47,20 @@ func TestATicketHoldsOnlyWhileAllItsDeadlinesDo(t *testing.T) {
 		}
 	}
 }
+
+// Protects the slots of an earlier agent, whose hit counts lie where a later one takes the samples of slots.
+func TestAHitSamplesItsSlotOnlyIfTheAgentAsks(t *testing.T) {
+	const slot, reserved = 77, hitCounters * counterBytes
+	order := binary.LittleEndian
+	for asks := range uint64(2) {
+		shared := &board{memory: make([]byte, generationsOffset+8*slotsMin), hits: make([]byte, slotsMin)}
+		order.PutUint64(shared.memory[generationsOffset+8*(slotsMin-reserved)+clockOffsetsBytes+8:], asks)
+		shared.countHits(append(order.AppendUint32(nil, slot), make([]byte, 12)...))
+		for counter := slotsMin - reserved; counter < slotsMin; counter += counterBytes {
+			got, want := order.Uint32(shared.hits[counter-reserved:]), order.Uint64(shared.hits[counter:])*asks*(slot+1)
+			if uint64(got) != want {
+				t.Errorf("the sample is %d, and not %d", got, want)
+			}
+		}
+	}
+}

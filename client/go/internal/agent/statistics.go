@@ -59,7 +59,8 @@ func (c *Counters) Statistics(results interface{ Measure() (int64, int64) }, lat
 }
 
 func (c *Counters) sampleOf(bucket, result string, reads int64) Sample {
-	return Sample{"ringleader_client_bucket_reads_total", "Reads that the cache could have answered, by bucket.", true,
+	return Sample{"ringleader_client_bucket_reads_total",
+		"Reads of each bucket, by whether this process's memory answered them.", true,
 		map[string]string{"service": c.Service, "bucket": bucket, "result": result}, float64(reads)}
 }
 

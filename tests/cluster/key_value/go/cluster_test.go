@@ -95,8 +95,7 @@ func TestCallsOfSingleKeys(t *testing.T) {
 	first(bucket.Watch(ctx, "n"), func(entry kv.Entry) bool { return !entry.Found })
 	_, err := client.Bucket(ctx, rand.Text(), kv.MustExist)
 	is(t, err, kv.ErrNotFound)
-	_, err = client.Bucket(ctx, bucket.Name(), kv.Ordered)
-	is(t, err, kv.ErrInvalid)
+	equal(t, must(client.Bucket(ctx, bucket.Name(), kv.Ordered)).IsOrdered(), false)
 }
 
 // Concurrent calls share streams, and each must still get its own result.
@@ -236,7 +235,9 @@ func TestFencingOfTheSDKAndOfACommit(t *testing.T) {
 	is(t, write("held"), nil)
 	must(exec.Command("ringctl", "locks", "break", bucket.Name()).Output())
 	equal(t, errors.As(write("lost"), new(*types.TransactionCanceledException)), true)
-	is(t, bucket.Transaction().IfHeld(lock).Put("k", nil).Commit(ctx), kv.ErrConditionFailed)
+	fenced := bucket.Transaction().IfHeld(lock).IfAbsent("k").Put("k", nil).Commit(ctx)
+	is(t, fenced, kv.ErrFenceLost)
+	is(t, fenced, kv.ErrConditionFailed)
 	<-lock.Context().Done()
 	is(t, context.Cause(lock.Context()), kv.ErrLost)
 	equal(t, string(must(bucket.Get(ctx, "k")).Value), "held")

@@ -23,10 +23,10 @@ import (
 var always = context.Background()
 
 type worker struct {
-	id              string
-	client          *kv.Client
-	hashed, ordered *kv.Bucket
-	running         context.Context
+	id                      string
+	client                  *kv.Client
+	hashed, pairs, services *kv.Bucket
+	running                 context.Context
 }
 
 func now() int64 {
@@ -78,14 +78,14 @@ func (w *worker) compareAndSet() {
 
 func (w *worker) increment() {
 	w.record("i", 0, now())
-	sum, err := w.ordered.Increment(always, "sum", 1)
+	sum, err := w.pairs.Increment(always, "sum", 1)
 	w.recordWrite(err, "I", "j", uint64(sum))
 }
 
 func (w *worker) writePair() {
-	if entry, err := w.ordered.Get(always, "pair/a"); succeeded(err) {
+	if entry, err := w.pairs.Get(always, "pair/a"); succeeded(err) {
 		next := number(entry.Value) + 1
-		pair := w.ordered.Transaction().IfVersion("pair/a", entry.Version).Put("pair/a", text(next)).Put("pair/z", text(next))
+		pair := w.pairs.Transaction().IfVersion("pair/a", entry.Version).Put("pair/a", text(next)).Put("pair/z", text(next))
 		if succeeded(pair.Commit(always)) {
 			w.record("P", next, now())
 		}
@@ -101,11 +101,11 @@ func (w *worker) recordPair(kind string, first, last []byte, at int64) {
 
 func (w *worker) readPair() {
 	began := now()
-	if entries, err := w.ordered.Entries(always, "pair/"); succeeded(err) {
+	if entries, err := w.pairs.Entries(always, "pair/"); succeeded(err) {
 		w.recordPair("e", entries["pair/a"], entries["pair/z"], began)
 	}
 	began = now()
-	if entry, err := w.ordered.Get(always, "pair/z"); succeeded(err) {
+	if entry, err := w.pairs.Get(always, "pair/z"); succeeded(err) {
 		w.record("e", number(entry.Value), began)
 	}
 }
@@ -156,13 +156,40 @@ func (w *worker) watchCounter(kind string, pause time.Duration) {
 }
 
 func (w *worker) watchPair() {
-	for state, err := range w.ordered.WatchPrefix(always, "pair/") {
+	for state, err := range w.pairs.WatchPrefix(always, "pair/") {
 		if err != nil {
 			log.Fatal(err)
 		}
 		first, _ := state.Get("pair/a")
 		last, _ := state.Get("pair/z")
 		w.recordPair("p", first, last, now())
+	}
+}
+
+func (w *worker) updateSum() {
+	fmt.Println("services began", w.id)
+	sum, err := w.services.Update(always, "sum", func(old kv.Entry) ([]byte, error) {
+		return text(number(old.Value) + 1), nil
+	})
+	if succeeded(err) {
+		fmt.Println("services updated", w.id, string(sum))
+	}
+}
+
+func (w *worker) followSum() {
+	for batch, err := range w.services.Changes(always, "") {
+		if err != nil {
+			log.Fatal(err)
+		}
+		for _, change := range batch.Changes {
+			old := "-"
+			if change.OldFound {
+				old = string(change.OldValue)
+			}
+			if change.Key == "sum" {
+				fmt.Println("services change", w.id, old, string(change.Value))
+			}
+		}
 	}
 }
 
@@ -181,10 +208,11 @@ func main() {
 	}
 	running, stop := context.WithCancel(always)
 	w := &worker{id: os.Args[2], client: client, running: running}
-	w.hashed, w.ordered = w.open("checked"), w.open("ordered", kv.Ordered)
+	w.hashed, w.pairs, w.services = w.open("checked"), w.open("pairs"), w.open("services", kv.History)
 	go w.watchCounter("k", 300*time.Millisecond) // A slow loop skips values.
 	go w.watchCounter("q", 0)                    // The service has no watch of a query, so a second watch of the key takes its place.
 	go w.watchPair()
+	go w.followSum()
 	var loops sync.WaitGroup
 	repeat := func(step func(), pauseMax time.Duration) {
 		loops.Go(func() {
@@ -197,6 +225,7 @@ func main() {
 	repeat(w.increment, 3*time.Second)
 	repeat(w.writePair, 4*time.Second)
 	repeat(w.readPair, time.Second/5)
+	repeat(w.updateSum, time.Second*4/5) // The mean pause is a quarter of this.
 	repeat(w.hold, time.Second/5)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	stop()

@@ -6,9 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"iter"
 	"os"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -18,19 +16,21 @@ import (
 )
 
 type command struct {
-	ID, On                                     int
-	Op, Name, Key, Value, Prefix, Certificates string
-	Addresses, Deletes, Credentials            []string
-	Keys                                       json.RawMessage
-	Puts                                       map[string]string
-	Steps                                      [][]any
-	Timeout, Term, TTL, Count                  int
-	Wait, By                                   *int
-	Cache, Ordered                             bool
-	MustExist                                  bool   `json:"must_exist"`
-	IfAbsent                                   bool   `json:"if_absent"`
-	IfVersion                                  string `json:"if_version"`
-	WritesEvery                                int    `json:"writes_every"`
+	ID, On                                         int
+	Op, Name, Key, Prefix, Certificates            string
+	After, Append, Codec                           string
+	Value                                          any
+	Addresses, Deletes, Credentials                []string
+	Keys                                           json.RawMessage
+	Puts                                           map[string]any
+	Steps                                          [][]any
+	Timeout, Term, TTL, Count                      int
+	Wait, By, Limit                                *int
+	Cache, Ordered, History, Reverse, Remove, Fail bool
+	MustExist                                      bool   `json:"must_exist"`
+	IfAbsent                                       bool   `json:"if_absent"`
+	IfVersion                                      string `json:"if_version"`
+	WritesEvery                                    int    `json:"writes_every"`
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -45,14 +45,15 @@ type claim interface {
 	Release() error
 }
 
-type watch func() (any, error)
-
 var (
-	commands sync.Map
-	kinds    = []struct {
+	commands    sync.Map
+	errFunction = errors.New("the function has failed")
+	errTimeout  = errors.New("nothing has arrived in time")
+	kinds       = []struct {
 		name string
 		kind error
 	}{{"UnknownOutcome", kv.ErrUnknownOutcome}, {"Cancelled", context.Canceled}, {"Lost", kv.ErrLost},
+		{"FenceLost", kv.ErrFenceLost}, {"PositionLost", kv.ErrPositionLost}, {"Function", errFunction}, {"Timeout", errTimeout},
 		{"Validation", kv.ErrInvalid}, {"ConditionFailed", kv.ErrConditionFailed}, {"NotFound", kv.ErrNotFound},
 		{"AccessDenied", kv.ErrAccessDenied}, {"Unavailable", kv.ErrUnavailable}, {"current", nil}}
 )
@@ -105,21 +106,6 @@ func version(text string) uint64 {
 	return number
 }
 
-func plainEntry(entry kv.Entry) any {
-	if !entry.Found {
-		return nil
-	}
-	return map[string]string{"value": string(entry.Value), "version": strconv.FormatUint(entry.Version, 10)}
-}
-
-func plainPrefix(state kv.PrefixState) any {
-	values := map[string]string{}
-	for key, value := range state.All() {
-		values[key] = string(value)
-	}
-	return map[string]any{"values": values, "changed": append([]string{}, slices.Sorted(slices.Values(state.Changed))...)}
-}
-
 func plainHolder(holder kv.Holder) any {
 	if holder.Token == 0 {
 		return nil
@@ -127,22 +113,9 @@ func plainHolder(holder kv.Holder) any {
 	return map[string]string{"value": string(holder.Value), "token": strconv.FormatUint(holder.Token, 10)}
 }
 
-func pulled[State any](states iter.Seq2[State, error], plain func(State) any) watch {
-	next, _ := iter.Pull2(states)
-	var mutex sync.Mutex
-	return func() (any, error) {
-		mutex.Lock()
-		defer mutex.Unlock()
-		state, err, _ := next()
-		if err != nil {
-			return nil, err
-		}
-		return plain(state), nil
-	}
-}
-
 func (c *command) connect() (any, error) {
-	options := kv.Options{Addresses: c.Addresses, Timeout: span(c.Timeout), Cache: c.Cache, Certificates: c.Certificates}
+	options := kv.Options{Addresses: c.Addresses, Timeout: span(c.Timeout), Cache: c.Cache, Certificates: c.Certificates,
+		Name: c.Name}
 	if c.Credentials != nil {
 		options.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
 			return aws.Credentials{AccessKeyID: c.Credentials[0], SecretAccessKey: c.Credentials[1]}, nil
@@ -155,14 +128,20 @@ func (c *command) onClient(client *kv.Client) (any, error) {
 	switch c.Op {
 	case "bucket":
 		var options []kv.BucketOption
-		for option, isSet := range map[kv.BucketOption]bool{kv.Ordered: c.Ordered, kv.MustExist: c.MustExist} {
+		for option, isSet := range map[kv.BucketOption]bool{kv.Ordered: c.Ordered, kv.MustExist: c.MustExist, kv.History: c.History} {
 			if isSet {
 				options = append(options, option)
 			}
 		}
-		return c.made(client.Bucket(c.ctx, c.Name, options...))
+		opened, err := client.Bucket(c.ctx, c.Name, options...)
+		if c.Codec == "json" {
+			return c.made(jsonBucket(opened), err)
+		}
+		return c.made(textBucket(opened), err)
+	case "commit_across":
+		return nil, c.commitAcross()
 	case "lock":
-		options := []kv.LockOption{kv.Value(c.Value), kv.Term(span(cmp.Or(c.Term, 30000)))}
+		options := []kv.LockOption{kv.Value(bytesOf(c.Value)), kv.Term(span(cmp.Or(c.Term, 30000)))}
 		if c.Wait != nil {
 			options = append(options, kv.WaitMax(span(*c.Wait)))
 		}
@@ -175,119 +154,6 @@ func (c *command) onClient(client *kv.Client) (any, error) {
 		return client.CacheStatistics().PrometheusText(), nil
 	}
 	return nil, client.Close()
-}
-
-func (c *command) read(bucket *kv.Bucket) (any, error) {
-	switch c.Op {
-	case "get":
-		entry, err := bucket.Get(c.ctx, c.Key)
-		return plainEntry(entry), err
-	case "batch_get":
-		var keys []string
-		_ = json.Unmarshal(c.Keys, &keys)
-		entries, err := bucket.BatchGet(c.ctx, keys...)
-		found := []any{}
-		for _, entry := range entries {
-			found = append(found, plainEntry(entry))
-		}
-		return found, err
-	case "entries":
-		entries, err := bucket.Entries(c.ctx, c.Prefix)
-		found := map[string]string{}
-		for key, value := range entries {
-			found[key] = string(value)
-		}
-		return found, err
-	case "list":
-		keys := []string{}
-		for key, err := range bucket.List(c.ctx, c.Prefix) {
-			if keys = append(keys, key); err != nil {
-				return nil, err
-			}
-		}
-		return keys, nil
-	case "watch":
-		return c.made(pulled(bucket.Watch(c.ctx, c.Key, c.note), plainEntry), nil)
-	case "watch_prefix":
-		return c.made(pulled(bucket.WatchPrefix(c.ctx, c.Prefix, c.note), plainPrefix), nil)
-	case "measure":
-		return c.measure(bucket)
-	}
-	return c.write(bucket)
-}
-
-func (c *command) write(bucket *kv.Bucket) (any, error) {
-	var ttl []kv.TTL
-	var conditions []kv.IfVersion
-	var options []kv.PutOption
-	if c.TTL != 0 {
-		ttl, options = append(ttl, kv.TTL(span(c.TTL))), append(options, kv.TTL(span(c.TTL)))
-	}
-	if wanted := kv.IfVersion(version(c.IfVersion)); c.IfVersion != "" {
-		conditions, options = append(conditions, wanted), append(options, wanted)
-	}
-	if c.IfAbsent {
-		options = append(options, kv.IfAbsent)
-	}
-	switch c.Op {
-	case "put":
-		return nil, bucket.Put(c.ctx, c.Key, []byte(c.Value), options...)
-	case "delete":
-		return nil, bucket.Delete(c.ctx, c.Key, conditions...)
-	case "increment":
-		return bucket.Increment(c.ctx, c.Key, int64(*cmp.Or(c.By, aws.Int(1))), ttl...)
-	case "touch":
-		return nil, bucket.Touch(c.ctx, c.Key, ttl...)
-	case "batch_write":
-		puts := map[string][]byte{}
-		for key, value := range c.Puts {
-			puts[key] = []byte(value)
-		}
-		return nil, bucket.BatchWrite(c.ctx, puts, c.Deletes, ttl...)
-	case "delete_prefix":
-		return bucket.DeletePrefix(c.ctx, c.Prefix)
-	case "keep":
-		return c.made(bucket.Keep(c.ctx, c.Key, []byte(c.Value), span(cmp.Or(c.Term, 10000))))
-	}
-	return nil, c.commit(bucket)
-}
-
-func (c *command) commit(bucket *kv.Bucket) error {
-	transaction := bucket.Transaction()
-	for _, step := range c.Steps {
-		switch key, _ := step[1].(string); step[0] {
-		case "if_version":
-			transaction.IfVersion(key, version(step[2].(string)))
-		case "if_absent":
-			transaction.IfAbsent(key)
-		case "if_present":
-			transaction.IfPresent(key)
-		case "if_held":
-			transaction.IfHeld(objectOf(int(step[1].(float64))).(*kv.Lock))
-		case "put":
-			transaction.Put(key, []byte(step[2].(string)))
-		default:
-			transaction.Delete(key)
-		}
-	}
-	return transaction.Commit(c.ctx)
-}
-
-func (c *command) measure(bucket *kv.Bucket) (_ any, err error) {
-	keys, _ := strconv.Atoi(string(c.Keys))
-	var names []string
-	for number := range max(keys, 1) {
-		names = append(names, c.Key+strconv.Itoa(number))
-	}
-	began := time.Now()
-	for number := 1; number <= c.Count && err == nil; number++ {
-		if c.WritesEvery != 0 && number%c.WritesEvery == 0 {
-			err = bucket.Put(c.ctx, names[number/c.WritesEvery%len(names)], []byte("v"))
-		} else {
-			_, err = bucket.Get(c.ctx, names[number%len(names)])
-		}
-	}
-	return time.Since(began).Seconds() / float64(c.Count) * 1e6, err
 }
 
 func (c *command) run() (any, error) {
@@ -309,12 +175,17 @@ func (c *command) run() (any, error) {
 	case "token":
 		return strconv.FormatUint(objectOf(c.On).(*kv.Lock).Token(), 10), nil
 	case "next":
-		return objectOf(c.On).(watch)()
+		return objectOf(c.On).(*watch).next(span(c.Timeout))
+	case "close":
+		if _, isWatch := objectOf(c.On).(*watch); isWatch {
+			commandOf(c.On).cancel()
+			return nil, nil
+		}
 	}
 	if client, ok := objectOf(c.On).(*kv.Client); ok {
 		return c.onClient(client)
 	}
-	return c.read(objectOf(c.On).(*kv.Bucket))
+	return objectOf(c.On).(anyBucket).run(c)
 }
 
 func main() {
@@ -331,6 +202,9 @@ func main() {
 			answer := map[string]any{"id": c.ID, "result": result}
 			if err != nil {
 				answer = map[string]any{"id": c.ID, "error": kindOf(err), "message": err.Error()}
+			}
+			if failed := new(kv.ConditionError); errors.As(err, &failed) {
+				answer["bucket"], answer["key"] = failed.Bucket, failed.Key
 			}
 			output.Lock()
 			defer output.Unlock()
