@@ -2,7 +2,6 @@ package kv
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -123,11 +122,14 @@ func (b *Bucket) Entries(ctx context.Context, prefix string) (map[string][]byte,
 	return found, nil
 }
 
-// readState reads all pages of one state, and begins again if the servers have lost that state. A page renews the
-// timeout, except where reads that keep failing would renew it too: after a restart, or if it is empty after a failure.
+// readState reads all pages of one state, and begins again if the servers have lost that state. A page with entries renews
+// the timeout, so that a large prefix can take longer. After a restart it does not, because the call might never end.
 func (c *Client) readState(ctx context.Context, request *kvpb.ListRequest) (map[string][]byte, error) {
+	if ctx.Err() != nil {
+		return nil, ended(ctx)
+	}
 	found, deadline, failures, hasRestarted := map[string][]byte{}, time.Now().Add(c.timeout), 0, false
-	var lastFailure error
+	lastFailure := failure(ErrUnavailable, "the server is still reading the prefix; raise Timeout, or use Page")
 	for left := c.timeout; left > 0 && ctx.Err() == nil; left = time.Until(deadline) {
 		if c.life.Err() != nil {
 			return nil, ErrClosed
@@ -141,7 +143,7 @@ func (c *Client) readState(ctx context.Context, request *kvpb.ListRequest) (map[
 			if request.PageToken = page.NextPageToken; request.PageToken == "" {
 				return found, nil
 			}
-			if !hasRestarted && (failures == 0 || len(page.Entries) > 0) {
+			if !hasRestarted && len(page.Entries) > 0 {
 				deadline, failures = time.Now().Add(c.timeout), 0
 			}
 			continue
@@ -156,10 +158,7 @@ func (c *Client) readState(ctx context.Context, request *kvpb.ListRequest) (map[
 		failures++
 		sleep(ctx, min(c.servers.pause(failures), time.Until(deadline)))
 	}
-	if lastFailure == nil && ctx.Err() != nil {
-		return nil, ended(ctx)
-	}
-	return nil, withEnd(ctx, timedOut(cmp.Or(lastFailure, ErrUnavailable)))
+	return nil, withEnd(ctx, timedOut(lastFailure))
 }
 
 // DeletePrefix deletes the keys of a prefix that is not empty, and returns their number. It is not atomic. It is never
