@@ -136,7 +136,8 @@ func (b *TypedBucket[T]) Keep(ctx context.Context, key string, value T, term tim
 }
 
 // Update is like Bucket.Update. It returns the zero value if the key then has none.
-func (b *TypedBucket[T]) Update(ctx context.Context, key string, change func(old TypedEntry[T]) (T, error), ttl ...TTL) (T, error) {
+func (b *TypedBucket[T]) Update(ctx context.Context, key string, change func(old TypedEntry[T]) (T, error),
+	ttl ...TTL) (T, error) {
 	var result, none T
 	_, err := b.Bucket.Update(ctx, key, func(entry Entry) ([]byte, error) {
 		old, err := b.decodeEntry(key, entry)
@@ -192,7 +193,8 @@ func (b *TypedBucket[T]) Watch(ctx context.Context, key string, onStatus ...OnSt
 }
 
 // Changes is like Bucket.Changes.
-func (b *TypedBucket[T]) Changes(ctx context.Context, prefix string, options ...ChangesOption) iter.Seq2[TypedBatch[T], error] {
+func (b *TypedBucket[T]) Changes(ctx context.Context, prefix string,
+	options ...ChangesOption) iter.Seq2[TypedBatch[T], error] {
 	return decodeEach(b.Bucket.Changes(ctx, prefix, options...), func(batch Batch) (TypedBatch[T], error) {
 		typed := TypedBatch[T]{make([]TypedChange[T], len(batch.Changes)), batch.Position}
 		for i, change := range batch.Changes {
@@ -209,7 +211,8 @@ func (b *TypedBucket[T]) Changes(ctx context.Context, prefix string, options ...
 }
 
 // WatchPrefix is like Bucket.WatchPrefix.
-func (b *TypedBucket[T]) WatchPrefix(ctx context.Context, prefix string, onStatus ...OnStatus) iter.Seq2[TypedPrefixState[T], error] {
+func (b *TypedBucket[T]) WatchPrefix(ctx context.Context, prefix string,
+	onStatus ...OnStatus) iter.Seq2[TypedPrefixState[T], error] {
 	return decodeEach(b.Bucket.WatchPrefix(ctx, prefix, onStatus...), func(state PrefixState) (TypedPrefixState[T], error) {
 		typed := TypedPrefixState[T]{state, b}
 		for _, key := range state.Changed {

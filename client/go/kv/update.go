@@ -22,7 +22,8 @@ const updateRunsMax = 100
 // Update replaces a value by the result of `change`, and returns the value that the key then has, or nil if it has none.
 // If another client writes the key meanwhile, `change` runs again, and the callers take turns. An error of `change`
 // other than Remove or Unchanged ends the call. The key keeps its lifetime, and gets the TTL only if it has none.
-func (b *Bucket) Update(ctx context.Context, key string, change func(old Entry) ([]byte, error), ttl ...TTL) ([]byte, error) {
+func (b *Bucket) Update(ctx context.Context, key string, change func(old Entry) ([]byte, error),
+	ttl ...TTL) ([]byte, error) {
 	ttlMs, err := lifetimeMs(ttl)
 	if err != nil {
 		return nil, err
