@@ -17,9 +17,11 @@ Own = TypeVar("Own", bound="Peer")
 
 
 @functools.cache
-def peers_program() -> str:
-    program = f"{ROOT}/build/peers"
-    go("build", "-o", program, ".", folder=Path(__file__).with_name("peers"))
+def peers_program(subfolder: str = "") -> str:
+    """Builds the program in peers/, or in a folder below it."""
+    folder = Path(__file__).with_name("peers") / subfolder
+    program = f"{ROOT}/build/{folder.name}"
+    go("build", "-o", program, ".", folder=folder)
     return program
 
 
