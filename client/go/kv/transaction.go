@@ -3,6 +3,9 @@ package kv
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 
 	"ringleader.invalid/ringleader.git/client/go/kv/kvpb"
 )
@@ -143,6 +146,8 @@ func (t *TypedTransaction[T]) Commit(ctx context.Context) error {
 	done := &kvpb.Done{}
 	err := t.shared.client.call(ctx, kvpb.KeyValue_Commit_FullMethodName, t.shared.request, done)
 	switch failed := done.Failure; {
+	case errors.Is(err, ErrInvalid) && strings.HasSuffix(err.Error(), "the request names no bucket"):
+		return fmt.Errorf("%w; increments and several buckets in a transaction need servers newer than 0.13", err)
 	case err != nil || failed == nil:
 		return err
 	case failed.LostLock != nil:
