@@ -17,13 +17,20 @@ const { pairsOf, refuseOthers, signalOf, versionOf } = values;
 /** @typedef {import("./index").Bucket<any>} Calls */
 /** @typedef {import("./index").CallOptions} CallOptions */
 
+/** @param {Buffer} bytes Buffer.from would first test for many other types, which a hit would notice. */
+function copyOf(bytes) {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
 /** @param {any} message Returns a function that copies the entry, because the program may change its bytes. */
 function entryCopier(message) {
   const entry = entryOf(message);
   if (!entry) return () => undefined;
   const [{ value, version }, endsMs] = [entry, entry.expiresAt?.getTime()];
-  if (endsMs === undefined) return () => ({ value: Buffer.from(value), version });
-  return () => ({ value: Buffer.from(value), version, expiresAt: new Date(endsMs) });
+  if (endsMs === undefined) return () => ({ value: copyOf(value), version });
+  return () => ({ value: copyOf(value), version, expiresAt: new Date(endsMs) });
 }
 
 /** @param {any} message */
@@ -36,7 +43,7 @@ function batchCopier({ values: found = [] }) {
 /** @param {any} message */
 function pageCopier(message) {
   const pairs = pairsOf(message);
-  return () => new Map(pairs.map(([key, value]) => [key, Buffer.from(value)]));
+  return () => new Map(pairs.map(([key, value]) => [key, copyOf(value)]));
 }
 
 /** @implements {Calls} */
