@@ -1,4 +1,5 @@
-// Protects the end of an update's turn and the bound of a feed, which only the requests show. Each test scripts its own server.
+// Protects the end of an update's turn and the bound of a feed, which only the requests show.
+// Each test scripts its own server.
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { createServer } from "node:http2";
