@@ -2,6 +2,7 @@
 #ifndef RINGLEADER_COMMON_NET_GRPC_NETWORK_CALLS_H_
 #define RINGLEADER_COMMON_NET_GRPC_NETWORK_CALLS_H_
 
+#include <google/protobuf/descriptor.h>
 #include <grpcpp/alarm.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
@@ -399,8 +400,14 @@ class ServerCall : public GrpcCall, private ReadTurns::Reader {
 
   // The response and the status of such a call go out in one packet.
   static bool IsUnaryKeyValueMethod(std::string_view method) {
-    return method.starts_with("/ringleader.kv.v1.KeyValue/") && !method.ends_with("/Lock") &&
-           !method.ends_with("/Calls") && method.find("/Watch") == std::string_view::npos;
+    static const auto* const service =
+        google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(
+            "ringleader.kv.v1.KeyValue");
+    constexpr std::string_view kPrefix = "/ringleader.kv.v1.KeyValue/";
+    if (service == nullptr || !method.starts_with(kPrefix)) return false;
+    method.remove_prefix(kPrefix.size());
+    const auto* described = service->FindMethodByName(std::string(method));
+    return described != nullptr && !described->server_streaming();
   }
 
   // Other calls come from the cluster's own servers, or are streams that always read.
