@@ -18,6 +18,7 @@ type TypedChange[T any] struct {
 	OldValue  T
 	Expired   bool      // the end of its lifetime has deleted the key
 	ExpiresAt time.Time // of Value, as in Entry
+	Err       error     // the codec of a TypedBucket has refused Value or OldValue
 }
 
 // TypedBatch is the next changes of a feed. It may have none, so that a saved position does not grow too old.

@@ -192,22 +192,29 @@ func (b *TypedBucket[T]) Watch(ctx context.Context, key string, onStatus ...OnSt
 	})
 }
 
-// Changes is like Bucket.Changes.
+// Changes is like Bucket.Changes. If the codec refuses a value, the loop gets that error together with the whole batch,
+// and may continue. The change then has the error in Err, and a zero value. Any other error comes without a Position.
 func (b *TypedBucket[T]) Changes(ctx context.Context, prefix string,
 	options ...ChangesOption) iter.Seq2[TypedBatch[T], error] {
-	return decodeEach(b.Bucket.Changes(ctx, prefix, options...), func(batch Batch) (TypedBatch[T], error) {
-		typed := TypedBatch[T]{make([]TypedChange[T], len(batch.Changes)), batch.Position}
-		for i, change := range batch.Changes {
-			value, err := b.decode(change.Key, change.Value, change.Found)
-			old, oldErr := b.decode(change.Key, change.OldValue, change.OldFound)
-			if err = cmp.Or(err, oldErr); err != nil {
-				return TypedBatch[T]{}, err
+	return func(yield func(TypedBatch[T], error) bool) {
+		for batch, err := range b.Bucket.Changes(ctx, prefix, options...) {
+			typed := TypedBatch[T]{make([]TypedChange[T], len(batch.Changes)), batch.Position}
+			for i, change := range batch.Changes {
+				typed.Changes[i] = b.decodeChange(change)
+				err = cmp.Or(err, typed.Changes[i].Err)
 			}
-			typed.Changes[i] = TypedChange[T]{change.Key, change.Found, value, change.OldFound, old, change.Expired,
-				change.ExpiresAt}
+			if !yield(typed, err) {
+				return
+			}
 		}
-		return typed, nil
-	})
+	}
+}
+
+func (b *TypedBucket[T]) decodeChange(change Change) TypedChange[T] {
+	value, err := b.decode(change.Key, change.Value, change.Found)
+	old, oldErr := b.decode(change.Key, change.OldValue, change.OldFound)
+	return TypedChange[T]{change.Key, change.Found, value, change.OldFound, old, change.Expired, change.ExpiresAt,
+		cmp.Or(err, oldErr)}
 }
 
 // WatchPrefix is like Bucket.WatchPrefix.

@@ -9,6 +9,23 @@ const OBJECT_BYTES = 400; // of the objects around one change or one batch
 const bytesOf = ({ key, value = "", oldValue = "" }) => OBJECT_BYTES + key.length + value.length + oldValue.length;
 
 /**
+ * Replaces the bytes of a field. A value that the codec cannot read throws only at its use. It stays in the history
+ * after its repair, so a feed that failed there could never continue from its position.
+ * @type {(format: import("./codec.js").Format, change: any, field: string) => void}
+ */
+function readField(format, change, field) {
+  try {
+    change[field] = format.read(change.key, change[field]);
+  } catch (error) {
+    Object.defineProperty(change, field, {
+      get() {
+        throw error;
+      },
+    });
+  }
+}
+
+/**
  * @param {{after?: string}} request Each message moves its position.
  * @param {import("./codec.js").Format} format
  * @returns {import("./watch.js").Folder}
@@ -18,13 +35,12 @@ function changeBatches(request, format) {
   const queue = [];
   let [queuedBytes, isFull] = [0, false];
   /** @type {(change: any) => import("./index").Change<any>} */
-  const changeOf = ({ key, value, oldValue, expired = false, expiresAtMs }) => ({
-    key,
-    value: value && format.read(key, value),
-    oldValue: oldValue && format.read(key, oldValue),
-    expired,
-    expiresAt: expiryOf(expiresAtMs),
-  });
+  const changeOf = ({ key, value, oldValue, expired = false, expiresAtMs }) => {
+    const change = { key, value, oldValue, expired, expiresAt: expiryOf(expiresAtMs) };
+    if (value) readField(format, change, "value");
+    if (oldValue) readField(format, change, "oldValue");
+    return change;
+  };
   return {
     apply({ changes = [], position = request.after, renewsPosition }) {
       request.after = position;

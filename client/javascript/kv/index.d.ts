@@ -109,6 +109,7 @@ export interface Counter<Sum = number> {
   expiresAt: Date | undefined;
 }
 
+/** Using a value that the codec cannot parse throws a ValidationError. The other changes are not affected. */
 export interface Change<Value = Buffer> {
   key: string;
   /** It is undefined if the key was deleted. */
@@ -130,7 +131,7 @@ export interface ChangeBatch<Value = Buffer> {
 
 /**
  * Delivers every change once, and those of one key in order. It lasts through outages, and ends with its loop. A
- * permanent error, such as PositionLostError or a value that the codec cannot parse, rejects every further iteration.
+ * permanent error, such as PositionLostError, rejects every further iteration.
  */
 export interface Feed<Value = Buffer> extends Watch<ChangeBatch<Value>> {}
 

@@ -130,3 +130,23 @@ func TestCallsOfATypedBucketNameTheKeyThatTheirCodecRefuses(t *testing.T) {
 		equal(t, strings.Contains(err.Error(), `"p/bad"`), true)
 	}
 }
+
+func TestCallsOfATypedFeedCanPassAValueThatTheCodecRefuses(t *testing.T) {
+	ctx, _, bucket := open(t, kv.History)
+	numbers := kv.Typed[int](bucket, kv.JSON)
+	is(t, bucket.Put(ctx, "k", []byte("{")), nil)
+	var values []int
+	for batch, err := range numbers.Changes(ctx, "") {
+		equal(t, batch.Position != "", true)
+		change := batch.Changes[0]
+		is(t, err, change.Err)
+		// The second change has the damaged value as its old one.
+		if values = append(values, change.Value); len(values) == 3 {
+			is(t, err, nil)
+			break
+		}
+		is(t, err, kv.ErrInvalid)
+		is(t, numbers.Put(ctx, "k", len(values)), nil)
+	}
+	equal(t, values, []int{0, 1, 2})
+}

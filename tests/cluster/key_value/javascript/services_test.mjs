@@ -57,9 +57,8 @@ test("a program cannot change a cached object or its lifetime", async () => {
   for await (const state of json.watch("own/a")) return assert.deepEqual(state, wanted);
 });
 
-test("an unreadable value names its key, and a feed never passes it", async () => {
+test("an unreadable value names its key", async () => {
   await bytes.batchWrite({ puts: { "bad/text": "{", "bad/utf8": Buffer.from([34, 255, 34]) } });
-  const feed = json.changes("bad/", { limit: 1 });
   for (const read of [
     () => json.get("bad/text"),
     () => json.batchGet(["missing", "bad/text"]),
@@ -68,12 +67,23 @@ test("an unreadable value names its key, and a feed never passes it", async () =
     () => json.update("bad/text", () => 1),
     () => json.watch("bad/text").next(),
     () => json.watchPrefix("bad/t").next(),
-    () => feed.next(),
-    () => feed.next(),
   ]) {
     await assert.rejects(read, { name: "ValidationError", message: /"bad\/text"/ });
   }
   await assert.rejects(json.get("bad/utf8"), { name: "ValidationError", message: /"bad\/utf8"/ });
+});
+
+test("an unreadable value costs a feed no other change", async () => {
+  await bytes.put("damaged/k", "{");
+  const feed = json.changes("damaged/");
+  const [damaged] = (await feed.next()).value.changes;
+  await json.put("damaged/k", [1]);
+  const [repaired] = (await feed.next()).value.changes;
+  feed.close();
+  assert.deepEqual([damaged.key, damaged.oldValue, repaired.value], ["damaged/k", undefined, [1]]);
+  for (const read of [() => damaged.value, () => repaired.oldValue]) {
+    assert.throws(read, { name: "ValidationError", message: /"damaged\/k"/ });
+  }
 });
 
 test("concurrent updates with async functions each apply once", async () => {
