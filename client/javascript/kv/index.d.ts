@@ -152,6 +152,11 @@ export interface PrefixState<Value = Buffer> {
  * outages, and ends with its loop. A permanent error rejects the iteration.
  */
 export interface Watch<State> extends AsyncIterableIterator<State>, AsyncDisposable {
+  /**
+   * The signal ends only this wait, as in `next({ signal: AbortSignal.timeout(1000) })`. Do not use Promise.race for
+   * that: the abandoned call would still take the next state, or the next batch of a feed.
+   */
+  next(options?: CallOptions): Promise<IteratorResult<State>>;
   /** Returns false before the first state, while the watch is cut off from the cluster, and after its end. */
   isCurrent(): boolean;
   close(): void;

@@ -3,8 +3,8 @@
 const { util } = require("../builtins.js");
 const { BYTES, readEntry } = require("./codec.js");
 const { UnavailableError } = require("./errors.js");
-const { entryOf, optionsOf, pairsOf, refuseOthers } = require("./values.js");
-const { keepingAlive, notify, sleep } = require("./waiting.js");
+const { entryOf, optionsOf, pairsOf, refuseOthers, signalOf } = require("./values.js");
+const { keepingAlive, notify, sleep, within } = require("./waiting.js");
 
 /**
  * @typedef {object} Folder
@@ -201,14 +201,15 @@ class Watch {
     }
   }
 
-  /** @returns {Promise<IteratorResult<any, undefined>>} */
-  async next() {
-    const follower = this.#follower;
+  /** @type {(options?: import("./index").CallOptions) => Promise<IteratorResult<any, undefined>>} */
+  async next(options) {
+    const [follower, signal] = [this.#follower, signalOf(options ?? {})];
     while (!follower.signal.aborted) {
+      signal?.throwIfAborted();
       const state = this.#take();
       if (state) return { done: false, ...state };
       if (follower.error) throw follower.error;
-      await keepingAlive(follower.changed());
+      await keepingAlive(within(follower.changed(), Infinity, signal));
     }
     if (this.#unreadable) throw this.#unreadable;
     this.#signal?.throwIfAborted();

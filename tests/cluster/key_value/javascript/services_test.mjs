@@ -86,6 +86,14 @@ test("an unreadable value costs a feed no other change", async () => {
   }
 });
 
+test("a wait that its signal ends takes no batch", async () => {
+  const feed = json.changes("waited/");
+  await assert.rejects(feed.next({ signal: AbortSignal.timeout(50) }), { name: "TimeoutError" });
+  await json.put("waited/k", 1);
+  assert.equal((await feed.next()).value.changes[0].value, 1);
+  feed.close();
+});
+
 test("concurrent updates with async functions each apply once", async () => {
   const add = () => json.update("sum", async (old = 0) => (await json.get("other"), old + 1));
   const sums = await Promise.all(Array.from({ length: 20 }, add));
