@@ -307,6 +307,8 @@ absl::StatusOr<ChangeFollower::Changes> ChangeFollower::Take(Shard& shard,
   if (KindOf(status) == ErrorKind::kTrimmed) status = PositionIsLost("it is too old");
   if (KindOf(status) == ErrorKind::kTableNotFound)
     status = PositionIsLost("the bucket was deleted");
+  if (const absl::Status kept = CheckEpoch(shard.at, runtime_.router().map()); !kept.ok())
+    status = kept;
   if (status.ok())
     return response.has_page() ? TakePage(shard, std::move(response))
                                : TakeChanges(shard, response);
@@ -423,6 +425,7 @@ void ChangeFollower::Split(Shard& parent, const coordinator::v1::Split& split) {
   if (parent.notice != nullptr) parent.notice->Cancel();
   shards_.erase(at.id());
   if (at.next() != 0) at.set_next(std::max(at.next(), client::FirstSequenceAfter(split)));
+  at.clear_epoch();
   if (MUTANT("feed-children-lose-cursor")) at.clear_cursor();
   const bool is_in_lower = TokenOfOrderedKeys(position_) < split.token();
   at.set_id(split.lower());

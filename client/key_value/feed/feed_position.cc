@@ -7,6 +7,7 @@
 #include "client/key_value/bucket_items.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
+#include "common/process/recovery_margin.h"
 #include "model/codec/key_codec.h"
 
 namespace ringleader::key_value {
@@ -61,6 +62,7 @@ FeedPosition FirstPosition(const BucketPrefix& prefix, const client::ClusterMap&
     FeedPosition::Shard& shard = *position.add_shards();
     shard.set_id(partition->id());
     shard.set_first_token(partition->first_token());
+    shard.set_epoch(partition->epoch());
   }
   return position;
 }
@@ -86,6 +88,20 @@ absl::Status CheckShard(const FeedPosition::Shard& shard, const client::ClusterM
   const uint64_t owner = map.FindByToken(shard.first_token())->id();
   if (owner == shard.id() || map.FindSplit(shard.id()) != nullptr) return absl::OkStatus();
   return owner < shard.id() ? MapIsBehind() : PositionIsLost("it is too old");
+}
+
+// The lower child of a split keeps the changes of its parent, and its epochs begin anew.
+absl::Status CheckEpoch(FeedPosition::Shard& shard, const client::ClusterMap& map) {
+  const coordinator::v1::Partition& owner = *map.FindByToken(shard.first_token());
+  const coordinator::v1::Split* const split = map.FindSplit(shard.id());
+  if (split == nullptr && owner.id() != shard.id()) return absl::OkStatus();
+  const uint64_t epoch = split != nullptr ? split->epoch() : owner.epoch();
+  const bool is_recovered = epoch >= shard.epoch() + coordinator::kRecoveryMargin ||
+                            (split != nullptr && owner.epoch() >= coordinator::kRecoveryMargin);
+  if (is_recovered && shard.next() != 0)
+    return PositionIsLost("a recovery may have undone its changes");
+  shard.set_epoch(std::max(shard.epoch(), epoch));
+  return absl::OkStatus();
 }
 
 absl::Status PositionIsLost(absl::string_view cause) {

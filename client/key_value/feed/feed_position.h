@@ -9,11 +9,11 @@
 #include "absl/status/statusor.h"
 #include "client/key_value/prefixes/bucket_prefix.h"
 #include "client/routing/map.h"
-#include "ringleader/data/v1/data.pb.h"
+#include "ringleader/data/v1/feed.pb.h"
 
 namespace ringleader::key_value {
 
-using data::v1::FeedPosition;
+using FeedPosition = data::v1::BucketFeedPosition;
 
 // The text is Base64 for URLs, and has a checksum.
 std::string TextOfPosition(const FeedPosition& position);
@@ -32,6 +32,9 @@ FeedPosition FirstPosition(const BucketPrefix& prefix, const client::ClusterMap&
 absl::Status CheckPosition(const FeedPosition& position, const client::ClusterMap& map,
                            const model::TableSchema& table);
 absl::Status CheckShard(const FeedPosition::Shard& shard, const client::ClusterMap& map);
+// Fails with kTrimmed if `ringctl recover` may have undone changes of the shard, whose sequences
+// are then used again. Otherwise it notes the shard's epoch.
+absl::Status CheckEpoch(FeedPosition::Shard& shard, const client::ClusterMap& map);
 
 // Returns kTrimmed with the cause, and the way on.
 absl::Status PositionIsLost(absl::string_view cause);

@@ -1,37 +1,21 @@
 """Protects the lifetimes of cached values from a client's slow link."""
 
-import contextlib
-import socket
-import time
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 
 from python_client import WAIT_S, until
 
 import ringleader
 from cluster import Cluster
-from scripted_server import Relay
+from scripted_server import LateRelay
 
 DELAY_S = 0.7
-
-
-class LateRelay(Relay):
-    """Each response arrives late."""
-
-    def _copy(self, source: socket.socket, sink: socket.socket, is_response: bool) -> None:
-        def deliver(data: bytes, due: float) -> None:
-            time.sleep(max(0, due - time.monotonic()))
-            sink.sendall(data)
-
-        with contextlib.suppress(OSError), ThreadPoolExecutor(1) as line:
-            while received := source.recv(1 << 20):
-                line.submit(deliver, received, time.monotonic() + DELAY_S * is_response)
 
 
 class LifetimesTest(unittest.TestCase):
     def test_no_cached_read_returns_a_value_that_another_client_has_seen_expired(self) -> None:
         cluster = self.enterContext(Cluster(nodes=1, replicas=1, partitions=1))
         relay = self.enterContext(LateRelay(cluster.coordinators))
+        relay.delay_s = DELAY_S
         writer = self.enterContext(ringleader.connect(cluster.coordinators, timeout=WAIT_S))
         near = writer.bucket("brief", ordered=True)
         client = self.enterContext(ringleader.connect(relay.address, timeout=WAIT_S, cache=True))

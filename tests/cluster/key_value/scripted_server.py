@@ -84,7 +84,11 @@ class Relay:
                 self._sockets.append(near := self._listener.accept()[0])
                 if self.target:
                     host, _, port = self.target.rpartition(":")
-                    self._sockets.append(far := socket.create_connection((host, int(port))))
+                    try:
+                        self._sockets.append(far := socket.create_connection((host, int(port))))
+                    except ConnectionRefusedError:
+                        _cut(near)
+                        continue
                     for ends in ((near, far, False), (far, near, True)):
                         ends[1].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                         threading.Thread(target=self._copy, args=ends, daemon=True).start()
@@ -110,6 +114,21 @@ class Relay:
         _cut(self._listener, *self._sockets)
         for each in (self._listener, *self._sockets):
             each.close()
+
+
+class LateRelay(Relay):
+    """Each response arrives late."""
+
+    delay_s = 0.0
+
+    def _copy(self, source: socket.socket, sink: socket.socket, is_response: bool) -> None:
+        def deliver(data: bytes, due: float) -> None:
+            time.sleep(max(0, due - time.monotonic()))
+            sink.sendall(data)
+
+        with contextlib.suppress(OSError), ThreadPoolExecutor(1) as line:
+            while received := source.recv(1 << 20):
+                line.submit(deliver, received, time.monotonic() + self.delay_s * is_response)
 
 
 def _frame_types(data: bytes) -> Iterator[int]:
