@@ -3,6 +3,7 @@
 #include <charconv>
 #include <limits>
 
+#include "client/calls/client_request.h"
 #include "client/key_value/bucket_calls.h"
 #include "client/key_value/bucket_items.h"
 #include "client/key_value/key_value_runtime.h"
@@ -66,12 +67,15 @@ absl::StatusOr<CounterWrite> WriteOfCounter(const CounterChange& change, const C
 
 Future<absl::StatusOr<BucketCounter>> AddToCounter(OpenedTable bucket, std::string key,
                                                    CounterChange change) {
-  const Attributes item(BucketItem(bucket, key));
-  const Attributes no_values;
+  const int64_t began_ms = bucket.runtime().clock().WallMicros() / 1000;
   for (int attempt = 0; attempt < kIncrementAttemptsMax; ++attempt) {
     const absl::StatusOr<CounterWrite> write = NextCounterWrite(bucket, key, change);
     if (!write.ok()) co_return write.status();
-    auto sent = bucket.UpdateAsync(item, write->update, no_values, write->options);
+    data::v1::Request request = client::UpdateRequest(bucket.name(), BucketItem(bucket, key),
+                                                      write->update, write->options);
+    // A later attempt goes ahead of the updates that began after this call.
+    if (attempt > 0) request.mutable_priority()->set_began_ms(began_ms);
+    auto sent = bucket.Write(std::move(request));
     OpenedTable::Written written = co_await sent;
     if (written.ok()) {
       if (const std::optional<int64_t> sum = CounterIn(written->item)) {

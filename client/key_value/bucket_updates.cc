@@ -8,6 +8,7 @@
 #include "client/key_value/bucket_calls.h"
 #include "client/key_value/bucket_items.h"
 #include "common/probes/mutants.h"
+#include "model/kept_key.h"
 
 namespace ringleader {
 namespace key_value {
@@ -34,7 +35,10 @@ data::v1::Request WriteOfUpdate(const OpenedTable& bucket, const std::string& ke
     update += ", expires = if_not_exists(expires, :end)";
     options.values.Set(":end", ExpiryAfter(step.ttl, clock));
   }
-  return client::UpdateRequest(bucket.name(), BucketItem(bucket, key), update, options);
+  // As after a put, the owner of a kept key has lost it, and so cannot undo the update.
+  options.names.emplace_back("#kept", model::kKeptAttribute);
+  return client::UpdateRequest(bucket.name(), BucketItem(bucket, key), update + " REMOVE #kept",
+                               options);
 }
 
 Future<data::v1::Response> Reserve(const OpenedTable& bucket, const std::string& key,

@@ -338,14 +338,18 @@ void TransactionParticipant::ResumeUnreserved() {
   leader_.blocked.ResumeExpired(WaitReason::kReservation);
 }
 
-// The attempt may hold locks elsewhere, so it cannot wait. ITEM_CHANGED keeps its home from
-// starting another.
+// The attempt may hold locks elsewhere, so it waits only for an update, which needs no other key.
+// ITEM_CHANGED keeps its home from starting another.
 bool TransactionParticipant::YieldToReservation(WaitingRequest& waiting,
                                                 const TransactionStep& step) {
   for (int i = 0; i < step.keys_size(); ++i) {
-    if (!leader_.reservations.Blocks(step.keys(i).key(), step.actions(i), waiting.pending) ||
-        leader_.reservations.IsHeldByUpdate(step.keys(i).key()))
+    const std::string& key = step.keys(i).key();
+    if (!leader_.reservations.Blocks(key, step.actions(i), waiting.pending)) continue;
+    if (leader_.reservations.IsHeldByUpdate(key)) {
+      if (!step.actions(i).has_check() && AwaitReservation(waiting, key, step.actions(i)))
+        return true;
       continue;
+    }
     data::v1::Response response;
     for (const data::v1::Request& action : step.actions())
       response.add_results()->set_id(action.id());

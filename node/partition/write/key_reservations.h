@@ -4,7 +4,8 @@
 //
 // Invariants
 //   1. A key has at most one holder.
-//   2. A request waits only for an older holder, and holds no lock meanwhile. There is no deadlock.
+//   2. A request waits only for an older holder, and holds no lock meanwhile, unless that holder is
+//      an update, which has one key. There is no deadlock.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_WRITE_KEY_RESERVATIONS_H_
