@@ -29,7 +29,7 @@ numbers.transaction().put("k", 1).commit()
 numbers.transaction().if_absent("k").put("k", b"1")  # wrong
 if found := numbers.get("k"):
     value, version = found
-    print(value + version, found.expires_at, raw.increment("n").expires_at)
+    print(value + version, found.expires_at, raw.increment_counter("n").expires_at)
     value.decode()  # wrong
 numbers.page().entries[0].value.decode()  # wrong
 numbers.watch_prefix("").next().values["k"].decode()  # wrong

@@ -134,6 +134,7 @@ class ClientTransaction(transactions.ClientTransactionBase):
 class Bucket(operations.BucketBase[V, W]):
     delete = awaitable(operations.delete)
     increment = awaitable(operations.increment)
+    increment_counter = awaitable(operations.increment_counter)
     touch = awaitable(operations.touch)
     delete_prefix = awaitable(operations.delete_prefix)
 

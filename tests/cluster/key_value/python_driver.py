@@ -80,8 +80,7 @@ def update(bucket: Any, append: str = "", remove: bool = False, fail: bool = Fal
 
 
 def increment_counter(bucket: Any, **arguments: Any) -> Any:
-    count = bucket.increment(**arguments)
-    return {"value": count, "expires_at": count.expires_at}
+    return vars(bucket.increment_counter(**arguments))
 
 
 def get_and_spoil(bucket: Any, key: str) -> Any:

@@ -59,8 +59,9 @@ class ServicesTest(unittest.TestCase):
         self.assertEqual(printed, "dark\n{'theme': b'dark'} ['theme'] 1 3\n" + "caught\n" * 3)
 
     def test_lifetimes_are_aware_times_that_survive_a_copy(self) -> None:
-        count = self.bucket.increment("k", ttl=datetime.timedelta(hours=1))
+        count = self.bucket.increment_counter("k", ttl=datetime.timedelta(hours=1))
         assert count.expires_at
+        self.assertIs(type(self.bucket.increment("k")), int)
         self.assertEqual(count.expires_at.utcoffset(), datetime.timedelta())
         found, page, batch = self.bucket.get("k"), self.bucket.page(), self.bucket.changes().next(WAIT_S)
         holders: list[Any] = [found, copy.deepcopy(found), pickle.loads(pickle.dumps(found)),

@@ -95,6 +95,7 @@ class ClientTransaction(transactions.ClientTransactionBase):
 class Bucket(operations.BucketBase[V, W]):
     delete = blocking(operations.delete)
     increment = blocking(operations.increment)
+    increment_counter = blocking(operations.increment_counter)
     touch = blocking(operations.touch)
     delete_prefix = blocking(operations.delete_prefix)
 

@@ -114,12 +114,15 @@ def delete(self: AnyBucket, key: str, *, if_version: int | None = None) -> Steps
     yield from self._write("Delete", key, if_version=if_version)
 
 
-def increment(self: AnyBucket, key: str, by: int = 1, *, ttl: Duration | None = None) -> Steps[Count]:
+def increment(self: AnyBucket, key: str, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
     """Adds to a decimal integer, and returns the sum. The key gets `ttl` only if it has no lifetime."""
+    return (yield from increment_counter(self, key, by, ttl=ttl)).value
+
+
+def increment_counter(self: AnyBucket, key: str, by: int = 1, *, ttl: Duration | None = None) -> Steps[Count]:
+    """Increments the key, and returns the sum with its expiry."""
     response = yield from self._write("Increment", key, by=by, ttl_ms=lifetime_ms(ttl))
-    count = Count(response.value)
-    count._expires_at_ms = response.expires_at_ms
-    return count
+    return Count(response.value, expiry_of(response.expires_at_ms))
 
 
 def touch(self: AnyBucket, key: str, ttl: Duration | None) -> Steps[None]:

@@ -35,17 +35,15 @@ def expiry_of(expires_at_ms: int) -> datetime.datetime | None:
     return _EPOCH + datetime.timedelta(milliseconds=min(expires_at_ms, _EXPIRY_MAX_MS)) if expires_at_ms > 0 else None
 
 
-class _Expiring:
+class Value(_Pair[V]):
+    """A pair of a value and its version. `expires_at` is no part of the pair, so comparisons ignore it."""
+
     _expires_at_ms = 0
 
     @property
     def expires_at(self) -> datetime.datetime | None:
         """The end of the key's lifetime by the cluster's clock, or None if it has none."""
         return expiry_of(self._expires_at_ms)
-
-
-class Value(_Pair[V], _Expiring):
-    """A pair of a value and its version. `expires_at` is no part of the pair, so comparisons ignore it."""
 
     @staticmethod
     def expiring(value: V, version: int, expires_at_ms: int) -> "Value[V]":
@@ -55,8 +53,10 @@ class Value(_Pair[V], _Expiring):
         return made
 
 
-class Count(int, _Expiring):
-    """The sum after an increment, with `expires_at`."""
+@dataclass(frozen=True)
+class Count:
+    value: int
+    expires_at: datetime.datetime | None
 
 
 @dataclass(frozen=True)
