@@ -62,10 +62,11 @@ def answer(method: str, path: list[str], after: str | None, body: bytes) -> Any:
             return found.value
         case "PUT", ["products", key]:
             match product := json.loads(body):
-                case {"category": str(category), "stock": int(stock)} if len(category) < 100 and 0 <= stock < 1e9:
+                case {"category": str(category), "stock": int(stock)} if (
+                        len(category) < 100 and category.isprintable() and 0 <= stock < 1e9):
                     products.put(key, product)
                     return product
-            raise ValueError("a product needs a short category, and a stock from 0 to a billion")
+            raise ValueError("a product needs a short, printable category, and a stock from 0 to a billion")
         case "POST", ["products", key, "sell"]:
             return products.update(key, sell_one)
         case "GET", ["stock"]:

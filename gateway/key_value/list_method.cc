@@ -28,6 +28,8 @@ using ListedState = std::shared_ptr<ListedStates::State>;
 constexpr uint64_t kListedPageBytes = 1 << 20;
 constexpr uint64_t kBesideListedEntryBytes = 16;
 constexpr Duration kListedStateLife = std::chrono::seconds(60);
+// A caller asks again at once after an empty page, and an abandoned read may delay writers.
+constexpr Duration kUnfinishedStateLife = std::chrono::seconds(5);
 constexpr absl::string_view kListedStateMark = "\x01state:";
 // It begins the token of a hashed bucket. A server of 0.13 then fails the list, instead of joining
 // two states.
@@ -74,8 +76,9 @@ void ReplyAndHold(const CallPointer& call, const ListedState& state, ListPositio
   response.set_next_page_token(position.Token());
   const std::shared_ptr<ListedStates>& listed = call->shard().listed();
   const uint64_t number = listed->Put(position.state, state, ListedBytesMax());
-  call->runtime().executor().PostAfter(kListedStateLife,
-                                       [listed, number] { listed->Expire(number); });
+  call->runtime().executor().PostAfter(
+      state->outcome.has_value() ? kListedStateLife : kUnfinishedStateLife,
+      [listed, number] { listed->Expire(number); });
   call->Reply(response);
 }
 

@@ -105,20 +105,23 @@ void AddLeadingKey(const model::AttributeValue& value, policy::Context& context)
   }
 }
 
+bool IsOnlyName(const auto& names, absl::string_view name) {
+  return names.size() == 1 && names[0] == name;
+}
+
 bool HasBucketKey(const v1::Catalog::Keys& keys, bool is_ordered) {
-  const auto is_only = [](const auto& names, absl::string_view name) {
-    return names.size() == 1 && names[0] == name;
-  };
   if (!keys.index().empty()) return false;
-  return is_ordered ? is_only(keys.partition(), key_value::kBucketPartition) &&
-                          is_only(keys.sort(), key_value::kBucketKey)
-                    : is_only(keys.partition(), key_value::kBucketKey) && keys.sort().empty();
+  return is_ordered ? IsOnlyName(keys.partition(), key_value::kBucketPartition) &&
+                          IsOnlyName(keys.sort(), key_value::kBucketKey)
+                    : IsOnlyName(keys.partition(), key_value::kBucketKey) && keys.sort().empty();
 }
 
 // All keys of an ordered bucket share this partition key, so their own keys are the leading ones.
+// A local index has that partition key too.
 bool NamesOrderedBucket(const model::AttributeValue& partition, const v1::Catalog::Keys& keys) {
   return partition.is_string() && partition.string() == key_value::kBucketPartitionValue &&
-         HasBucketKey(keys, /*is_ordered=*/true);
+         (keys.index().empty() ? HasBucketKey(keys, /*is_ordered=*/true)
+                               : IsOnlyName(keys.partition(), key_value::kBucketPartition));
 }
 
 // Returns false if the key condition does not select keys by their beginning.
@@ -165,9 +168,9 @@ void AddPrefixOfBucket(const std::string& prefix, const v1::Catalog::Keys& keys,
                        policy::Context& context) {
   const bool is_bucket =
       HasBucketKey(keys, /*is_ordered=*/false) || HasBucketKey(keys, /*is_ordered=*/true);
-  is_bucket&& prefix.size() <= model::kPartitionKeyBytesMax
-      ? context.AddPrefix(Key::kLeadingKeys, prefix)
-      : context.SetAll(Key::kLeadingKeys);
+  if (!is_bucket || prefix.size() > model::kPartitionKeyBytesMax)
+    return context.SetAll(Key::kLeadingKeys);
+  context.AddPrefix(Key::kLeadingKeys, prefix);
 }
 
 void AddValueNames(const model::UpdateValue& value, AttributeNames& names) {

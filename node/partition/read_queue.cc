@@ -49,8 +49,8 @@ void MarkAsStale(PendingRequest& pending) {
   };
 }
 
-// The clients of 0.13 compare the stamps of two scans. Only the page that reaches the end of the
-// partition has one, so that a scan counts it once.
+// Servers and clients of 0.13 compare the stamps of two scans, and would trust one scan without
+// them. Only the page that reaches the end of the partition has one, so that a scan counts it once.
 uint64_t StampOfScan(const data::v1::Page& page, const TableInfo& table,
                      const PartitionState& state) {
   const auto use = state.stored_tables().uses().find(table.record.id);
@@ -300,7 +300,7 @@ absl::StatusOr<data::v1::Response> ReadQueue::ServeFromTable(const data::v1::Req
       state.transactions().IsPartlyCommitted(
           model::KeyPrefix::Of(table.schema, request.query().prefix().text())))
     page.set_more_changes(true);
-  if (request.has_scan() && request.validated_later() && !state.has_prefixes())
+  if (request.has_scan() && request.validated_later())
     page.mutable_position()->set_series(StampOfScan(page, table, state));
   return response;
 }

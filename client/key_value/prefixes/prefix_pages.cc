@@ -93,11 +93,12 @@ class PageMerge : public std::enable_shared_from_this<PageMerge> {
   }
 
   // The keys are spread evenly, so a little more than its share is nearly always enough of a part.
+  // Each further wave asks for twice as much, because the items may have expired.
   void ReadMore() {
     const uint32_t wanted = options_.limit + 1;
     const auto share = static_cast<uint32_t>(wanted / parts_.size());
-    const auto read = [self = shared_from_this(), limit = std::min(wanted, share + share / 2 + 4)](
-                          size_t number, PartDone done) {
+    const uint32_t limit = std::min(wanted, share + share / 2 + 4) << std::min(waves_++, 12);
+    const auto read = [self = shared_from_this(), limit](size_t number, PartDone done) {
       self->ReadPart(self->parts_[number], limit, std::move(done));
     };
     ForEachPart(parts_.size(), read, [self = shared_from_this()] { self->EndWave(); });
@@ -198,6 +199,7 @@ class PageMerge : public std::enable_shared_from_this<PageMerge> {
   std::map<std::string, BucketEntry, Order> entries_{precedes_};
   uint64_t bytes_ = 0;
   uint64_t scanned_bytes_ = 0;
+  int waves_ = 0;
   absl::Status status_;
   bool has_split_ = false;
   bool is_unsorted_ = false;

@@ -16,8 +16,9 @@ constexpr uint64_t kRoundPageBytes = 2 << 20;
 // A split, an election or an overrun of a leader's memory makes a read start again.
 constexpr int kPrefixRestartsMax = 8;
 constexpr int kSpoiledRoundsBeforeHold = 2;
-// Only rounds that take longer than the longest hold can reach this.
 constexpr int kSpoiledRoundsMax = 256;
+// No hold helps a round that takes longer than the longest one.
+constexpr int kSlowRoundsMax = 8;
 constexpr std::chrono::milliseconds kFirstHold{25};
 constexpr std::chrono::milliseconds kLongestHold{500};
 
@@ -30,9 +31,11 @@ struct PrefixReader::Progress {
   Effort effort = {};
   int restarts = 0;
   int spoiled_rounds = 0;
+  int slow_rounds = 0;  // of the latest spoiled ones, in a row
   std::chrono::milliseconds hold{0};
   Duration hold_ends = Duration::min();  // by the router's time
   // The rest is of the current round.
+  Duration began{0};
   uint32_t new_hold_ms = 0;
   absl::Status status = absl::OkStatus();
   bool must_restart = false;
@@ -59,6 +62,7 @@ void PrefixReader::BeginRound(const ProgressPointer& read) {
       parts_.push_back({tokens, CachedPageQuery(prefix_, tokens.first_token)});
   }
   read->must_restart = read->has_split = read->has_pages = read->has_changes = false;
+  read->began = router_.Now();
   read->new_hold_ms = HoldIfNeeded(*read);
   const auto read_part = [this, read](size_t number, PartDone done) {
     if (read->has_ended_round()) return done();
@@ -71,7 +75,9 @@ void PrefixReader::BeginRound(const ProgressPointer& read) {
 
 // Returns the length of the hold that this round begins, or 0.
 uint32_t PrefixReader::HoldIfNeeded(Progress& read) {
-  if (read.spoiled_rounds < kSpoiledRoundsBeforeHold || router_.Now() < read.hold_ends) return 0;
+  if (read.spoiled_rounds < kSpoiledRoundsBeforeHold || read.slow_rounds > 0 ||
+      router_.Now() < read.hold_ends)
+    return 0;
   RARE_BRANCH("prefix: a reader holds the writes");
   ++holder_;
   read.effort.has_held_writes = true;
@@ -166,7 +172,10 @@ void PrefixReader::EndRound(const ProgressPointer& read) {
                                 ? std::ranges::all_of(parts_, &Part::is_current)
                                 : !read->has_pages && !read->has_changes;
   if (is_one_state) return Finish(*read, absl::OkStatus());
-  if (read->has_pages || ++read->spoiled_rounds < kSpoiledRoundsMax) return BeginRound(read);
+  if (read->has_pages) return BeginRound(read);
+  read->slow_rounds = router_.Now() - read->began > kLongestHold ? read->slow_rounds + 1 : 0;
+  if (++read->spoiled_rounds < kSpoiledRoundsMax && read->slow_rounds < kSlowRoundsMax)
+    return BeginRound(read);
   Finish(*read, MakeError(ErrorKind::kThrottled,
                           "the partitions have answered too slowly to read one state; try again"));
 }

@@ -87,6 +87,7 @@ class CatalogTest(unittest.TestCase):
         lamp = {"category": "lamps", "stock": 1}
         self.assertEqual(second.request("PUT", "products/lamp", lamp), lamp)
         self.assertEqual(second.request("PUT", "products/lamp", {"stock": "many"}), 400)
+        self.assertEqual(second.request("PUT", "products/lamp", {"category": "\ud800", "stock": 1}), 400)
         self.assertEqual([second.request("POST", "products/lamp/sell") for _ in range(2)], [{**lamp, "stock": 0}, 404])
         self.assertEqual([second.request("GET", f"products/{key}") for key in ("lamp", "missing")],
                          [{**lamp, "stock": 0}, 404])

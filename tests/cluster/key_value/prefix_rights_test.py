@@ -85,3 +85,13 @@ class PrefixRightsTest(unittest.TestCase):
                 self.assertEqual(read("web/a"), ["web/a"])
                 for prefix in ("web/", "web/se", "web/secret/1"):
                     self.assertRaises(AccessDeniedError, read, prefix)
+
+    def test_a_denial_covers_the_local_index_of_an_ordered_bucket(self):
+        self.cluster.ringctl("table", "create", "indexed-ordered", "--key", "bucket", "--sort", "key", "--expiry",
+                             "expires", "--local-index", "by_time,sort=time:S")
+        credentials = self.new_user("indexed-ordered", {"Effect": "Allow", "Action": "dynamodb:*", "Resource": "*"},
+                                    DENIAL)
+        query = self.cluster.ringctl("query", "indexed-ordered", "#b = :b", "--name", "#b=bucket", "--values",
+                                     '{":b": "keys"}', "--index", "by_time", check=False, environment={
+                                         "AWS_ACCESS_KEY_ID": credentials[0], "AWS_SECRET_ACCESS_KEY": credentials[1]})
+        self.assertIn("not authorized", query.stderr)

@@ -10,7 +10,7 @@ from python_client import WAIT_S, until
 import grpc
 import ringleader
 from cluster import Cluster
-from gateway_process import Gateway
+from gateway_process import Gateway, aws_client
 from ringleader.kv.v1 import kv_pb2 as messages
 
 LARGE = bytes(390_000)
@@ -92,6 +92,18 @@ class PrefixServersTest(unittest.TestCase):
         for writer in writers:
             writer.join()
         self.assertTrue(written and errors, (written, errors))
+
+    def test_a_small_page_passes_expired_keys_in_few_reads(self):
+        bucket = self.connect().bucket("expired")
+        bucket.put("live", "")
+        self.cluster.ringctl("table", "update", "expired", "--no-expiry")
+        db, past = aws_client(self.gateway.dynamodb_port), {"N": str(int(time.time()) - 600)}
+        for first in range(0, 1000, 25):
+            db.batch_write_item(RequestItems={"expired": [
+                {"PutRequest": {"Item": {"key": {"S": str(first + key)}, "expires": past}}} for key in range(25)]})
+        before = self.count('requests_total{operation="query"')
+        self.assertEqual([entry.key for entry in bucket.page(limit=1).entries], ["live"])
+        self.assertLess(self.count('requests_total{operation="query"') - before, 100)
 
     def test_top_shows_the_hottest_cached_key(self):
         bucket = self.enterContext(ringleader.connect(self.cluster.coordinators, cache=True)).bucket("hot")

@@ -110,7 +110,7 @@ class PromisesTest(unittest.TestCase):
                          0.01):
             self.assertEqual({len(bucket.entries("p/")) for _ in range(300)}, {1})
 
-    def test_a_hashed_listing_of_several_pages_fails_only_for_a_write_of_its_prefix(self):
+    def test_a_hashed_listing_of_several_pages_stays_one_state_beside_writes(self):
         bucket, large = self.kv.bucket("paged"), {f"p/{number}": bytes(390_000) for number in range(8)}
         bucket.batch_write(large)
         with self.beside(lambda n: bucket.batch_write({f"other/{n}": "v"}, deletes=[f"other/{n - 1}"]), 0):
@@ -120,9 +120,9 @@ class PromisesTest(unittest.TestCase):
         page = self.call("List", bucket=bucket.name)
         while not page.entries:
             page = self.call("List", bucket=bucket.name, page_token=page.next_page_token)
-        bucket.batch_write(large)
-        with self.assertRaisesRegex(grpc.RpcError, "FAILED_PRECONDITION(.|\n)*use an ordered bucket"):
-            self.rest_of(bucket, page.next_page_token)
+        bucket.batch_write(dict.fromkeys(large, "new"))
+        rest = self.rest_of(bucket, page.next_page_token)
+        self.assertTrue(rest["p/7"] == large["p/7"])
 
     def test_a_stub_needs_a_higher_limit_for_eleven_large_values(self):
         bucket, keys = self.kv.bucket("eleven"), [str(number) for number in range(11)]
