@@ -74,7 +74,7 @@ class ReadmeTest(unittest.TestCase):
             self.run_script(cluster.coordinators, PUT_THE_THEME)
             printed = self.run_script(cluster.coordinators, example("docs/key-value.md", "ringctl"))
             self.assertEqual(sorted(printed.splitlines()),
-                             ["1", "32", "5", "secret", "services/web/1\t10.0.0.1", "theme"])
+                             ["1", "32", "5", "secret", *["services/web/1\t10.0.0.1"] * 2, "theme"])
             printed = self.run_script(cluster.coordinators, example("docs/first-table.md", "ringctl"))
             self.assertIn("healthy: 4 partitions", printed)
             self.assertEqual(printed.count("Sinnerman"), 3, "get, query and sql each print the item")

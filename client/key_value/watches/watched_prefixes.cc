@@ -15,7 +15,7 @@ constexpr int kOpenPrefixReadsMax = 16;
 // The changes grow during a rest, so a longer one could fall behind without end.
 constexpr uint64_t kPacedPrefixBytesMax = 1 << 20;
 // After a read that has held the writers, they get this many times as long to themselves.
-constexpr int kRestPerHeldRead = 4;
+constexpr int kRestPerHeldRead = 9;
 
 }  // namespace
 

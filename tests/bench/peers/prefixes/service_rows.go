@@ -78,7 +78,9 @@ func rateHistory() {
 	ours, theirs := withHistory("history")
 	ctx, cancel := context.WithCancel(always)
 	defer cancel()
-	put := func(s store) { s.put(keyOf("p/", rand.IntN(10_000)), newValue(valueBytes)) }
+	// The keys take turns, because the start of a feed joins two early puts of one key into one entry.
+	var number atomic.Int64
+	put := func(s store) { s.put(keyOf("p/", int(number.Add(1)%10_000)), newValue(valueBytes)) }
 	var runs []func() float64
 	for _, pair := range [][2]store{{ours, openBucket(*eight, "plain")}, {theirs, openEtcd("plain")}} {
 		followed, plain := pair[0], pair[1]
@@ -87,9 +89,10 @@ func rateHistory() {
 		runs = append(runs, func() float64 {
 			before, began := written.Load(), time.Now()
 			rate(writers, func() { put(followed); written.Add(1) })
-			for seen.Load() < written.Load() {
+			for seen.Load() < written.Load() && time.Since(began) < 2*time.Minute {
 				time.Sleep(time.Millisecond)
 			}
+			expect(int(seen.Load()), int(written.Load()))
 			return float64(written.Load()-before) / time.Since(began).Seconds()
 		}, func() float64 { return rate(writers, func() { put(plain) }) })
 	}
