@@ -127,12 +127,13 @@ RPCS: dict[str, tuple[str, str] | None] = {
         f"kv.v1.KeyValue/{name}": (f"kv.v1.{name}Request", text)
         for name, text in {
             **dict.fromkeys(("Get", "Put", "Delete", "Increment", "Touch", "Watch"), BUCKET_KEY),
-            **dict.fromkeys(("List", "DeletePrefix", "WatchPrefix"), f'{BUCKET} prefix: "a"'),
+            **dict.fromkeys(("List", "Page", "DeletePrefix", "WatchPrefix", "Changes"), f'{BUCKET} prefix: "a"'),
             **dict.fromkeys(("Commit", "BatchWrite"), f'{BUCKET} writes {{ key: "a" }}'),
             **dict.fromkeys(("Lock", "WatchLock"), LOCK),
             **dict.fromkeys(("Renew", "Unlock"), f"holding {{ {LOCK} holder: 1 }}"),
             "OpenBucket": 'bucket: "absent"',  # the cluster map shows those that exist
             "BatchGet": f'{BUCKET} keys: "a"',
+            "Update": f'{BUCKET_KEY} value: "v"',
             "Keep": f"{BUCKET_KEY} owner: 1",
             "Calls": r'calls { method: "Get" request: "\n\x04toys\x12\x01a" }',
         }.items()
@@ -280,7 +281,7 @@ class MatrixTest(SecuredTest):
         self.create_table("pets", "id", StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
         self.iam.create_role(RoleName="open", AssumeRolePolicyDocument=trust("*"))
         allowed = MatrixTest.allowed = self.create_user("allowed", allow("*"))
-        for name, text in (("OpenBucket", f"{BUCKET} ordered: true"), ("Lock", LOCK)):
+        for name, text in (("OpenBucket", f"{BUCKET} ordered: true history: true"), ("Lock", LOCK)):
             message = protoc("encode", f"kv.v1.{name}Request", text.encode())
             status, _ = self.grpc("coordinator", f"kv.v1.KeyValue/{name}", message, self.secret_metadata(allowed))
             self.assertEqual(status, OK)
