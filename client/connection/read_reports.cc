@@ -1,6 +1,5 @@
 #include "client/connection/read_reports.h"
 
-#include <ranges>
 #include <string>
 #include <utility>
 
@@ -34,7 +33,8 @@ class ReadReporter {
       added.set_table_id(table);
       added.set_hits(hits);
     }
-    for (const auto& [hits, key] : counts.key_hits | std::views::take(kReportedKeysMax)) {
+    for (const auto& [hits, key] : counts.key_hits) {
+      if (std::cmp_greater_equal(message.key_hits_size(), kReportedKeysMax)) break;
       cache::v1::KeyHits& added = *message.add_key_hits();
       added.set_key(key);
       added.set_hits(hits);

@@ -1,7 +1,6 @@
 #include "node/service/cache_service.h"
 
 #include <algorithm>
-#include <ranges>
 
 #include "absl/strings/str_cat.h"
 #include "client/protocol/cache_frames.h"
@@ -120,8 +119,9 @@ void CountReportedReads(const cache::v1::ToNode& message, CacheMeters& meters,
     named.set_table_id(each.table_id());
     activity->CountCached(activity->subjects().Of(named), hits);
   }
-  for (const cache::v1::KeyHits& each :
-       message.key_hits() | std::views::take(client::kReportedKeysMax)) {
+  const int keys = std::min(message.key_hits_size(), static_cast<int>(client::kReportedKeysMax));
+  for (int i = 0; i < keys; ++i) {
+    const cache::v1::KeyHits& each = message.key_hits(i);
     const data::v1::Subject subject = activity->subjects().OfStoredKey(each.key());
     if (!subject.key().empty())
       activity->CountCached(subject, std::min(each.hits(), kReportedReadsMax));

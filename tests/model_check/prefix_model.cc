@@ -175,8 +175,8 @@ const char* NameOf(Mutation mutation) {
                                  "a second look that accepts a newer lease",
                                  "a read of a prefix that ignores locks",
                                  "one round of a prefix"};
-  static_assert(kNames.size() == static_cast<size_t>(Mutation::kCount));
-  return kNames[static_cast<size_t>(mutation)];
+  static_assert(kNames.size() == static_cast<std::size_t>(Mutation::kCount));
+  return kNames[static_cast<std::size_t>(mutation)];
 }
 
 Result Search(Mutation mutation) {

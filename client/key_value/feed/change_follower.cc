@@ -209,7 +209,7 @@ void ChangeFollower::StartReads() {
         (shard.is_loaded() || &shard == loading))
       due.push_back(id);
   }
-  std::ranges::rotate(due, std::ranges::upper_bound(due, last_started_));
+  std::rotate(due.begin(), std::ranges::upper_bound(due, last_started_), due.end());
   due.resize(std::min<size_t>(due.size(), std::max(kBusyShardsMax - busy, 0)));
   for (const uint64_t id : due) shards_.at(id).is_busy = true;
   for (const uint64_t id : due) {

@@ -56,7 +56,7 @@ class PrefixRun {
       auto opened =
           client.OpenBucket(kFollowedBucket, {.ordered = is_ordered_, .history = has_history_});
       if (opened.ok()) bucket = *std::move(opened);
-      return opened.ok();
+      return bucket.has_value();
     });
     return bucket;
   }
