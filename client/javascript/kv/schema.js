@@ -74,9 +74,9 @@ const messages = {
   Holder: { 1: ["token", "uint64"], 2: ["value", "bytes"] },
   WatchLockResponse: { 1: ["state", "Holder"] },
   SharedCall: { 1: ["method", "string"], 2: ["request", "bytes"], 3: ["timeoutMs", "uint32"] },
-  CallsRequest: { 1: ["calls", "SharedCall", true] },
-  CallResult: { 1: ["index", "uint32"], 2: ["code", "uint32"], 3: ["message", "string"], 4: ["response", "bytes"], 5: ["isTooLarge", "bool"] },
-  CallsResponse: { 1: ["results", "CallResult", true] },
+  CallsRequest: { 1: ["calls", "SharedCall", true], 2: ["cancel", "uint32", true], 3: ["wantsReport", "bool"] },
+  CallResult: { 1: ["index", "uint32"], 2: ["code", "uint32"], 3: ["message", "string"], 4: ["response", "bytes"], 6: ["more", "bool"] },
+  CallsResponse: { 1: ["results", "CallResult", true], 2: ["started", "uint32"], 3: ["windowBytes", "uint32"] },
 };
 
 module.exports = { messages, responses };

@@ -3013,11 +3013,12 @@ func (x *WatchLockResponse) GetState() *Holder {
 	return nil
 }
 
+// The calls of a stream are numbered from 0, in the order in which they are sent.
 type SharedCall struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Method        string                 `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"`                         // such as "Get"
 	Request       []byte                 `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`                       // serialized
-	TimeoutMs     uint32                 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"` // 0: only the deadline of the stream
+	TimeoutMs     uint32                 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"` // from its arrival; 0: only the deadline of the stream
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3073,9 +3074,12 @@ func (x *SharedCall) GetTimeoutMs() uint32 {
 	return 0
 }
 
+// An empty message keeps a proxy from closing the stream.
 type CallsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Calls         []*SharedCall          `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	Calls         []*SharedCall          `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`                                 // up to 256
+	Cancel        []uint32               `protobuf:"varint,2,rep,packed,name=cancel,proto3" json:"cancel,omitempty"`                       // up to 256 calls whose results are no longer wanted; they get none
+	WantsReport   bool                   `protobuf:"varint,3,opt,name=wants_report,json=wantsReport,proto3" json:"wants_report,omitempty"` // send `started` once these calls have started, also without a result
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3117,13 +3121,27 @@ func (x *CallsRequest) GetCalls() []*SharedCall {
 	return nil
 }
 
+func (x *CallsRequest) GetCancel() []uint32 {
+	if x != nil {
+		return x.Cancel
+	}
+	return nil
+}
+
+func (x *CallsRequest) GetWantsReport() bool {
+	if x != nil {
+		return x.WantsReport
+	}
+	return false
+}
+
 type CallResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`                               // of the call in the request
-	Code          uint32                 `protobuf:"varint,2,opt,name=code,proto3" json:"code,omitempty"`                                 // gRPC's status
-	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`                            // of an error
-	Response      []byte                 `protobuf:"bytes,4,opt,name=response,proto3" json:"response,omitempty"`                          // serialized
-	IsTooLarge    bool                   `protobuf:"varint,5,opt,name=is_too_large,json=isTooLarge,proto3" json:"is_too_large,omitempty"` // the value of a Get exceeds 16 KiB and would delay the others, so send that call alone
+	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`      // the number of the call
+	Code          uint32                 `protobuf:"varint,2,opt,name=code,proto3" json:"code,omitempty"`        // gRPC's status
+	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`   // of an error
+	Response      []byte                 `protobuf:"bytes,4,opt,name=response,proto3" json:"response,omitempty"` // serialized
+	More          bool                   `protobuf:"varint,6,opt,name=more,proto3" json:"more,omitempty"`        // `response` is one message of a watch, which continues
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3186,16 +3204,20 @@ func (x *CallResult) GetResponse() []byte {
 	return nil
 }
 
-func (x *CallResult) GetIsTooLarge() bool {
+func (x *CallResult) GetMore() bool {
 	if x != nil {
-		return x.IsTooLarge
+		return x.More
 	}
 	return false
 }
 
 type CallsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Results       []*CallResult          `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Results []*CallResult          `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	Started uint32                 `protobuf:"varint,2,opt,name=started,proto3" json:"started,omitempty"` // how many calls of the stream the server has started, refused or dropped so far
+	// The client sends more only while its calls that have not started are smaller than this together. Each counts as
+	// its request and 256 bytes. It is 32 KiB before the first message, and never less.
+	WindowBytes   uint32 `protobuf:"varint,3,opt,name=window_bytes,json=windowBytes,proto3" json:"window_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3235,6 +3257,20 @@ func (x *CallsResponse) GetResults() []*CallResult {
 		return x.Results
 	}
 	return nil
+}
+
+func (x *CallsResponse) GetStarted() uint32 {
+	if x != nil {
+		return x.Started
+	}
+	return 0
+}
+
+func (x *CallsResponse) GetWindowBytes() uint32 {
+	if x != nil {
+		return x.WindowBytes
+	}
+	return 0
 }
 
 var File_ringleader_kv_v1_kv_proto protoreflect.FileDescriptor
@@ -3475,19 +3511,22 @@ const file_ringleader_kv_v1_kv_proto_rawDesc = "" +
 	"\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n" +
 	"\arequest\x18\x02 \x01(\fR\arequest\x12\x1d\n" +
 	"\n" +
-	"timeout_ms\x18\x03 \x01(\rR\ttimeoutMs\"B\n" +
+	"timeout_ms\x18\x03 \x01(\rR\ttimeoutMs\"}\n" +
 	"\fCallsRequest\x122\n" +
-	"\x05calls\x18\x01 \x03(\v2\x1c.ringleader.kv.v1.SharedCallR\x05calls\"\x8e\x01\n" +
+	"\x05calls\x18\x01 \x03(\v2\x1c.ringleader.kv.v1.SharedCallR\x05calls\x12\x16\n" +
+	"\x06cancel\x18\x02 \x03(\rR\x06cancel\x12!\n" +
+	"\fwants_report\x18\x03 \x01(\bR\vwantsReport\"\x86\x01\n" +
 	"\n" +
 	"CallResult\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\rR\x04code\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\x12\x1a\n" +
-	"\bresponse\x18\x04 \x01(\fR\bresponse\x12 \n" +
-	"\fis_too_large\x18\x05 \x01(\bR\n" +
-	"isTooLarge\"G\n" +
+	"\bresponse\x18\x04 \x01(\fR\bresponse\x12\x12\n" +
+	"\x04more\x18\x06 \x01(\bR\x04moreJ\x04\b\x05\x10\x06\"\x84\x01\n" +
 	"\rCallsResponse\x126\n" +
-	"\aresults\x18\x01 \x03(\v2\x1c.ringleader.kv.v1.CallResultR\aresults2\xff\f\n" +
+	"\aresults\x18\x01 \x03(\v2\x1c.ringleader.kv.v1.CallResultR\aresults\x12\x18\n" +
+	"\astarted\x18\x02 \x01(\rR\astarted\x12!\n" +
+	"\fwindow_bytes\x18\x03 \x01(\rR\vwindowBytes2\xd0\r\n" +
 	"\bKeyValue\x12W\n" +
 	"\n" +
 	"OpenBucket\x12#.ringleader.kv.v1.OpenBucketRequest\x1a$.ringleader.kv.v1.OpenBucketResponse\x12<\n" +
@@ -3511,7 +3550,8 @@ const file_ringleader_kv_v1_kv_proto_rawDesc = "" +
 	"\x04Lock\x12\x1d.ringleader.kv.v1.LockRequest\x1a\x1e.ringleader.kv.v1.LockResponse0\x01\x12?\n" +
 	"\x05Renew\x12\x1e.ringleader.kv.v1.RenewRequest\x1a\x16.ringleader.kv.v1.Done\x12A\n" +
 	"\x06Unlock\x12\x1f.ringleader.kv.v1.UnlockRequest\x1a\x16.ringleader.kv.v1.Done\x12V\n" +
-	"\tWatchLock\x12\".ringleader.kv.v1.WatchLockRequest\x1a#.ringleader.kv.v1.WatchLockResponse0\x01\x12J\n" +
+	"\tWatchLock\x12\".ringleader.kv.v1.WatchLockRequest\x1a#.ringleader.kv.v1.WatchLockResponse0\x01\x12O\n" +
+	"\bExchange\x12\x1e.ringleader.kv.v1.CallsRequest\x1a\x1f.ringleader.kv.v1.CallsResponse(\x010\x01\x12J\n" +
 	"\x05Calls\x12\x1e.ringleader.kv.v1.CallsRequest\x1a\x1f.ringleader.kv.v1.CallsResponse0\x01BI\n" +
 	"\x10ringleader.kv.v1P\x01Z3ringleader.invalid/ringleader.git/client/go/kv/kvpbb\x06proto3"
 
@@ -3634,31 +3674,33 @@ var file_ringleader_kv_v1_kv_proto_depIdxs = []int32{
 	40, // 51: ringleader.kv.v1.KeyValue.Renew:input_type -> ringleader.kv.v1.RenewRequest
 	41, // 52: ringleader.kv.v1.KeyValue.Unlock:input_type -> ringleader.kv.v1.UnlockRequest
 	42, // 53: ringleader.kv.v1.KeyValue.WatchLock:input_type -> ringleader.kv.v1.WatchLockRequest
-	46, // 54: ringleader.kv.v1.KeyValue.Calls:input_type -> ringleader.kv.v1.CallsRequest
-	6,  // 55: ringleader.kv.v1.KeyValue.OpenBucket:output_type -> ringleader.kv.v1.OpenBucketResponse
-	3,  // 56: ringleader.kv.v1.KeyValue.Get:output_type -> ringleader.kv.v1.Value
-	9,  // 57: ringleader.kv.v1.KeyValue.BatchGet:output_type -> ringleader.kv.v1.BatchGetResponse
-	11, // 58: ringleader.kv.v1.KeyValue.List:output_type -> ringleader.kv.v1.ListResponse
-	13, // 59: ringleader.kv.v1.KeyValue.Page:output_type -> ringleader.kv.v1.PageResponse
-	1,  // 60: ringleader.kv.v1.KeyValue.Put:output_type -> ringleader.kv.v1.Done
-	1,  // 61: ringleader.kv.v1.KeyValue.Delete:output_type -> ringleader.kv.v1.Done
-	17, // 62: ringleader.kv.v1.KeyValue.Increment:output_type -> ringleader.kv.v1.IncrementResponse
-	1,  // 63: ringleader.kv.v1.KeyValue.Touch:output_type -> ringleader.kv.v1.Done
-	20, // 64: ringleader.kv.v1.KeyValue.Update:output_type -> ringleader.kv.v1.UpdateResponse
-	1,  // 65: ringleader.kv.v1.KeyValue.Commit:output_type -> ringleader.kv.v1.Done
-	1,  // 66: ringleader.kv.v1.KeyValue.BatchWrite:output_type -> ringleader.kv.v1.Done
-	26, // 67: ringleader.kv.v1.KeyValue.DeletePrefix:output_type -> ringleader.kv.v1.DeletePrefixResponse
-	1,  // 68: ringleader.kv.v1.KeyValue.Keep:output_type -> ringleader.kv.v1.Done
-	29, // 69: ringleader.kv.v1.KeyValue.Watch:output_type -> ringleader.kv.v1.WatchResponse
-	31, // 70: ringleader.kv.v1.KeyValue.WatchPrefix:output_type -> ringleader.kv.v1.WatchPrefixResponse
-	34, // 71: ringleader.kv.v1.KeyValue.Changes:output_type -> ringleader.kv.v1.ChangesResponse
-	39, // 72: ringleader.kv.v1.KeyValue.Lock:output_type -> ringleader.kv.v1.LockResponse
-	1,  // 73: ringleader.kv.v1.KeyValue.Renew:output_type -> ringleader.kv.v1.Done
-	1,  // 74: ringleader.kv.v1.KeyValue.Unlock:output_type -> ringleader.kv.v1.Done
-	44, // 75: ringleader.kv.v1.KeyValue.WatchLock:output_type -> ringleader.kv.v1.WatchLockResponse
-	48, // 76: ringleader.kv.v1.KeyValue.Calls:output_type -> ringleader.kv.v1.CallsResponse
-	55, // [55:77] is the sub-list for method output_type
-	33, // [33:55] is the sub-list for method input_type
+	46, // 54: ringleader.kv.v1.KeyValue.Exchange:input_type -> ringleader.kv.v1.CallsRequest
+	46, // 55: ringleader.kv.v1.KeyValue.Calls:input_type -> ringleader.kv.v1.CallsRequest
+	6,  // 56: ringleader.kv.v1.KeyValue.OpenBucket:output_type -> ringleader.kv.v1.OpenBucketResponse
+	3,  // 57: ringleader.kv.v1.KeyValue.Get:output_type -> ringleader.kv.v1.Value
+	9,  // 58: ringleader.kv.v1.KeyValue.BatchGet:output_type -> ringleader.kv.v1.BatchGetResponse
+	11, // 59: ringleader.kv.v1.KeyValue.List:output_type -> ringleader.kv.v1.ListResponse
+	13, // 60: ringleader.kv.v1.KeyValue.Page:output_type -> ringleader.kv.v1.PageResponse
+	1,  // 61: ringleader.kv.v1.KeyValue.Put:output_type -> ringleader.kv.v1.Done
+	1,  // 62: ringleader.kv.v1.KeyValue.Delete:output_type -> ringleader.kv.v1.Done
+	17, // 63: ringleader.kv.v1.KeyValue.Increment:output_type -> ringleader.kv.v1.IncrementResponse
+	1,  // 64: ringleader.kv.v1.KeyValue.Touch:output_type -> ringleader.kv.v1.Done
+	20, // 65: ringleader.kv.v1.KeyValue.Update:output_type -> ringleader.kv.v1.UpdateResponse
+	1,  // 66: ringleader.kv.v1.KeyValue.Commit:output_type -> ringleader.kv.v1.Done
+	1,  // 67: ringleader.kv.v1.KeyValue.BatchWrite:output_type -> ringleader.kv.v1.Done
+	26, // 68: ringleader.kv.v1.KeyValue.DeletePrefix:output_type -> ringleader.kv.v1.DeletePrefixResponse
+	1,  // 69: ringleader.kv.v1.KeyValue.Keep:output_type -> ringleader.kv.v1.Done
+	29, // 70: ringleader.kv.v1.KeyValue.Watch:output_type -> ringleader.kv.v1.WatchResponse
+	31, // 71: ringleader.kv.v1.KeyValue.WatchPrefix:output_type -> ringleader.kv.v1.WatchPrefixResponse
+	34, // 72: ringleader.kv.v1.KeyValue.Changes:output_type -> ringleader.kv.v1.ChangesResponse
+	39, // 73: ringleader.kv.v1.KeyValue.Lock:output_type -> ringleader.kv.v1.LockResponse
+	1,  // 74: ringleader.kv.v1.KeyValue.Renew:output_type -> ringleader.kv.v1.Done
+	1,  // 75: ringleader.kv.v1.KeyValue.Unlock:output_type -> ringleader.kv.v1.Done
+	44, // 76: ringleader.kv.v1.KeyValue.WatchLock:output_type -> ringleader.kv.v1.WatchLockResponse
+	48, // 77: ringleader.kv.v1.KeyValue.Exchange:output_type -> ringleader.kv.v1.CallsResponse
+	48, // 78: ringleader.kv.v1.KeyValue.Calls:output_type -> ringleader.kv.v1.CallsResponse
+	56, // [56:79] is the sub-list for method output_type
+	33, // [33:56] is the sub-list for method input_type
 	33, // [33:33] is the sub-list for extension type_name
 	33, // [33:33] is the sub-list for extension extendee
 	0,  // [0:33] is the sub-list for field type_name

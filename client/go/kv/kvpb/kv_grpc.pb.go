@@ -70,6 +70,7 @@ const (
 	KeyValue_Renew_FullMethodName        = "/ringleader.kv.v1.KeyValue/Renew"
 	KeyValue_Unlock_FullMethodName       = "/ringleader.kv.v1.KeyValue/Unlock"
 	KeyValue_WatchLock_FullMethodName    = "/ringleader.kv.v1.KeyValue/WatchLock"
+	KeyValue_Exchange_FullMethodName     = "/ringleader.kv.v1.KeyValue/Exchange"
 	KeyValue_Calls_FullMethodName        = "/ringleader.kv.v1.KeyValue/Calls"
 )
 
@@ -127,8 +128,12 @@ type KeyValueClient interface {
 	Unlock(ctx context.Context, in *UnlockRequest, opts ...grpc.CallOption) (*Done, error)
 	// Follows the holder of a lock, which makes the lock an election.
 	WatchLock(ctx context.Context, in *WatchLockRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchLockResponse], error)
-	// Carries up to 64 calls of Get, Put, Delete, Increment and Touch, which costs far less than sending each alone. They
-	// stay independent, and each result arrives as soon as it is known. The stream ends after the last one.
+	// Carries many calls on one lasting stream, which costs far less than sending each alone. It takes Get, Put, Delete,
+	// Increment, Touch, Update, Commit, BatchWrite, Page, Watch, WatchPrefix and WatchLock. The calls stay independent,
+	// and each result arrives as soon as it is known. Once the client has closed its side, the stream ends after its last
+	// call. If the stream ends earlier, its open calls have unknown outcomes. client/streams.md has a client's rules.
+	Exchange(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[CallsRequest, CallsResponse], error)
+	// The same with one message, for a client that cannot stream its requests.
 	Calls(ctx context.Context, in *CallsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CallsResponse], error)
 }
 
@@ -395,9 +400,22 @@ func (c *keyValueClient) WatchLock(ctx context.Context, in *WatchLockRequest, op
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KeyValue_WatchLockClient = grpc.ServerStreamingClient[WatchLockResponse]
 
+func (c *keyValueClient) Exchange(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[CallsRequest, CallsResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[5], KeyValue_Exchange_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[CallsRequest, CallsResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type KeyValue_ExchangeClient = grpc.BidiStreamingClient[CallsRequest, CallsResponse]
+
 func (c *keyValueClient) Calls(ctx context.Context, in *CallsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CallsResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[5], KeyValue_Calls_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &KeyValue_ServiceDesc.Streams[6], KeyValue_Calls_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -468,8 +486,12 @@ type KeyValueServer interface {
 	Unlock(context.Context, *UnlockRequest) (*Done, error)
 	// Follows the holder of a lock, which makes the lock an election.
 	WatchLock(*WatchLockRequest, grpc.ServerStreamingServer[WatchLockResponse]) error
-	// Carries up to 64 calls of Get, Put, Delete, Increment and Touch, which costs far less than sending each alone. They
-	// stay independent, and each result arrives as soon as it is known. The stream ends after the last one.
+	// Carries many calls on one lasting stream, which costs far less than sending each alone. It takes Get, Put, Delete,
+	// Increment, Touch, Update, Commit, BatchWrite, Page, Watch, WatchPrefix and WatchLock. The calls stay independent,
+	// and each result arrives as soon as it is known. Once the client has closed its side, the stream ends after its last
+	// call. If the stream ends earlier, its open calls have unknown outcomes. client/streams.md has a client's rules.
+	Exchange(grpc.BidiStreamingServer[CallsRequest, CallsResponse]) error
+	// The same with one message, for a client that cannot stream its requests.
 	Calls(*CallsRequest, grpc.ServerStreamingServer[CallsResponse]) error
 	mustEmbedUnimplementedKeyValueServer()
 }
@@ -543,6 +565,9 @@ func (UnimplementedKeyValueServer) Unlock(context.Context, *UnlockRequest) (*Don
 }
 func (UnimplementedKeyValueServer) WatchLock(*WatchLockRequest, grpc.ServerStreamingServer[WatchLockResponse]) error {
 	return status.Errorf(codes.Unimplemented, "method WatchLock not implemented")
+}
+func (UnimplementedKeyValueServer) Exchange(grpc.BidiStreamingServer[CallsRequest, CallsResponse]) error {
+	return status.Errorf(codes.Unimplemented, "method Exchange not implemented")
 }
 func (UnimplementedKeyValueServer) Calls(*CallsRequest, grpc.ServerStreamingServer[CallsResponse]) error {
 	return status.Errorf(codes.Unimplemented, "method Calls not implemented")
@@ -911,6 +936,13 @@ func _KeyValue_WatchLock_Handler(srv interface{}, stream grpc.ServerStream) erro
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KeyValue_WatchLockServer = grpc.ServerStreamingServer[WatchLockResponse]
 
+func _KeyValue_Exchange_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(KeyValueServer).Exchange(&grpc.GenericServerStream[CallsRequest, CallsResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type KeyValue_ExchangeServer = grpc.BidiStreamingServer[CallsRequest, CallsResponse]
+
 func _KeyValue_Calls_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(CallsRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -1019,6 +1051,12 @@ var KeyValue_ServiceDesc = grpc.ServiceDesc{
 			StreamName:    "WatchLock",
 			Handler:       _KeyValue_WatchLock_Handler,
 			ServerStreams: true,
+		},
+		{
+			StreamName:    "Exchange",
+			Handler:       _KeyValue_Exchange_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
 		},
 		{
 			StreamName:    "Calls",

@@ -39,30 +39,38 @@ class Call(_message.Message):
     def __init__(self, id: _Optional[str] = ..., attempt: _Optional[int] = ...) -> None: ...
 
 class CallResult(_message.Message):
-    __slots__ = ["code", "index", "is_too_large", "message", "response"]
+    __slots__ = ["code", "index", "message", "more", "response"]
     CODE_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
-    IS_TOO_LARGE_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    MORE_FIELD_NUMBER: _ClassVar[int]
     RESPONSE_FIELD_NUMBER: _ClassVar[int]
     code: int
     index: int
-    is_too_large: bool
     message: str
+    more: bool
     response: bytes
-    def __init__(self, index: _Optional[int] = ..., code: _Optional[int] = ..., message: _Optional[str] = ..., response: _Optional[bytes] = ..., is_too_large: bool = ...) -> None: ...
+    def __init__(self, index: _Optional[int] = ..., code: _Optional[int] = ..., message: _Optional[str] = ..., response: _Optional[bytes] = ..., more: bool = ...) -> None: ...
 
 class CallsRequest(_message.Message):
-    __slots__ = ["calls"]
+    __slots__ = ["calls", "cancel", "wants_report"]
     CALLS_FIELD_NUMBER: _ClassVar[int]
+    CANCEL_FIELD_NUMBER: _ClassVar[int]
+    WANTS_REPORT_FIELD_NUMBER: _ClassVar[int]
     calls: _containers.RepeatedCompositeFieldContainer[SharedCall]
-    def __init__(self, calls: _Optional[_Iterable[_Union[SharedCall, _Mapping]]] = ...) -> None: ...
+    cancel: _containers.RepeatedScalarFieldContainer[int]
+    wants_report: bool
+    def __init__(self, calls: _Optional[_Iterable[_Union[SharedCall, _Mapping]]] = ..., cancel: _Optional[_Iterable[int]] = ..., wants_report: bool = ...) -> None: ...
 
 class CallsResponse(_message.Message):
-    __slots__ = ["results"]
+    __slots__ = ["results", "started", "window_bytes"]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
+    STARTED_FIELD_NUMBER: _ClassVar[int]
+    WINDOW_BYTES_FIELD_NUMBER: _ClassVar[int]
     results: _containers.RepeatedCompositeFieldContainer[CallResult]
-    def __init__(self, results: _Optional[_Iterable[_Union[CallResult, _Mapping]]] = ...) -> None: ...
+    started: int
+    window_bytes: int
+    def __init__(self, results: _Optional[_Iterable[_Union[CallResult, _Mapping]]] = ..., started: _Optional[int] = ..., window_bytes: _Optional[int] = ...) -> None: ...
 
 class Change(_message.Message):
     __slots__ = ["expired", "expires_at_ms", "key", "old_value", "value"]
