@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"ringleader.invalid/ringleader.git/client/go/internal/agent"
@@ -111,16 +110,14 @@ func (c *cache) close() {
 }
 
 // marked runs a call with the name of the cluster, and once more if that was wrong.
-func (c *cache) marked(ctx context.Context, call func(context.Context) error) error {
+func (c *cache) marked(sent headers, call func(headers) error) error {
 	if c == nil {
-		return call(ctx)
+		return call(sent)
 	}
 	for range 2 {
 		named, began, beganNs := c.cluster.Load(), time.Now(), agent.BootNs()
-		if named.mark == "" {
-			return call(ctx)
-		}
-		err := call(metadata.AppendToOutgoingContext(ctx, "ringleader-cluster", named.mark))
+		sent.cluster = named.mark
+		err := call(sent)
 		if err == nil && named.bound != nil {
 			named.bound.Confirm(beganNs, c.confirm)
 			named.bound.NoteResponse(time.Since(began))

@@ -9,7 +9,6 @@ import (
 	"iter"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -44,19 +43,13 @@ func sleep(ctx context.Context, span time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// attempt runs `send` at one server. Its context ends at the timeout, unless that is 0.
-func (c *Client) attempt(ctx context.Context, request proto.Message, timeout time.Duration,
-	send func(context.Context, *channel) error) error {
+// attempt runs `send` at one server. `limit` is 0 for a stream.
+func (c *Client) attempt(ctx context.Context, request proto.Message, limit time.Duration,
+	send func(*channel, headers) error) error {
 	if size := proto.Size(request); size > requestBytesMax {
 		return failure(ErrInvalid, "a request has up to 5 MiB, and this one has %d bytes", size)
 	}
-	limited := ctx
-	if timeout != 0 {
-		var cancel context.CancelFunc
-		limited, cancel = context.WithTimeout(ctx, timeout)
-		defer cancel()
-	}
-	limited, err := c.servers.security.authenticate(limited)
+	sent, err := c.servers.security.authenticate(ctx, limit)
 	if err != nil {
 		return err
 	}
@@ -65,7 +58,7 @@ func (c *Client) attempt(ctx context.Context, request proto.Message, timeout tim
 		return err
 	}
 	defer c.servers.giveBack(channel)
-	if err = send(limited, channel); err == nil {
+	if err = send(channel, sent); err == nil {
 		return nil
 	}
 	code, err := status.Code(err), errorOf(channel.address, err)
@@ -76,14 +69,21 @@ func (c *Client) attempt(ctx context.Context, request proto.Message, timeout tim
 	return err
 }
 
-// send makes one attempt of a call. It ends when its server is unresponsive for `silence`, and after `limit` in any case.
-// Either may be 0, which is unlimited.
+// send makes one attempt of a call.
 func (c *Client) send(ctx context.Context, method string, request, response proto.Message, silence, limit time.Duration) error {
-	return c.attempt(ctx, request, limit, func(ctx context.Context, channel *channel) error {
-		return c.cache.marked(ctx, func(ctx context.Context) error {
-			return channel.exchange(ctx, method, request, response, silence, limit)
+	_, err := c.sendOn(ctx, method, request, response, terms{silence: silence, limit: limit})
+	return err
+}
+
+func (c *Client) sendOn(ctx context.Context, method string, request, response proto.Message, terms terms) (outcome report, err error) {
+	terms.limit = max(terms.limit, 1)
+	err = c.attempt(ctx, request, terms.limit, func(channel *channel, sent headers) error {
+		return c.cache.marked(sent, func(sent headers) (err error) {
+			outcome, err = channel.call(ctx, method, request, response, sent, terms)
+			return err
 		})
 	})
+	return outcome, err
 }
 
 // call repeats a request until it has a definite answer. A request with a Call is a write.
@@ -104,14 +104,20 @@ func (c *Client) callWithin(ctx context.Context, method string, request, respons
 		write = numbered.GetCall()
 	}
 	deadline, left := time.Now().Add(timeout), timeout
+	sent := 0 // attempts
 	for number := 1; ; number++ {
 		if write != nil {
 			write.Attempt = uint32(number)
 		}
-		err := c.send(ctx, method, request, response, attemptTimeout, left)
+		outcome, err := c.sendOn(ctx, method, request, response, terms{attemptTimeout, left, sent == 0})
 		if err == nil || errors.Is(err, ErrConditionFailed) || errors.Is(err, ErrInvalid) {
 			return err
 		}
+		wasSent := sent > 0
+		if !outcome.isUnsent {
+			sent++
+		}
+		deadline = deadline.Add(outcome.excused)
 		if errors.Is(err, ErrUnavailable) {
 			sleep(ctx, min(c.servers.pause(number), time.Until(deadline)))
 			if left = time.Until(deadline); left > 0 && ctx.Err() == nil {
@@ -120,7 +126,7 @@ func (c *Client) callWithin(ctx context.Context, method string, request, respons
 			err = timedOut(err)
 		}
 		// A refusal says nothing about the earlier attempts, and an unexpected status nothing about this one.
-		if write != nil && (number > 1 || errors.Is(err, ErrUnavailable) || errors.Is(err, errUnexpected)) {
+		if write != nil && (wasSent || sent > 0 && (errors.Is(err, ErrUnavailable) || errors.Is(err, errUnexpected))) {
 			err = unknownOutcome(err)
 		}
 		return withEnd(ctx, err)
@@ -138,22 +144,15 @@ func withEnd(ctx context.Context, err error) error {
 // stream yields the messages of one attempt, and then its error. That is ErrUnavailable after a silence.
 func stream[Response any](ctx context.Context, c *Client, method string, request proto.Message) iter.Seq2[*Response, error] {
 	return func(yield func(*Response, error) bool) {
-		err := c.attempt(ctx, request, 0, func(ctx context.Context, channel *channel) error {
+		err := c.attempt(ctx, request, 0, func(channel *channel, sent headers) error {
 			ctx, cancel := context.WithCancelCause(ctx)
 			defer cancel(nil)
 			stopTimer := channel.traffic.afterSilence(cancel)
 			defer func() { stopTimer() }()
-			opened, err := channel.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, method)
-			if err == nil {
-				err = opened.SendMsg(request)
-			}
-			// After io.EOF, RecvMsg returns the status.
-			if err == nil || err == io.EOF {
-				err = opened.CloseSend()
-			}
+			receive, err := channel.open(ctx, method, request, sent)
 			for err == nil {
 				message := new(Response)
-				if err = opened.RecvMsg(message); err == nil {
+				if err = receive(message); err == nil {
 					stopTimer()
 					if !yield(message, nil) {
 						return nil
@@ -175,7 +174,7 @@ func stream[Response any](ctx context.Context, c *Client, method string, request
 // errorOfStream returns the error of a caller that has expected a further message.
 func errorOfStream(err error) error {
 	if err == io.EOF {
-		return status.Error(codes.Unavailable, "the server has ended the stream")
+		return errStreamEnded
 	}
 	return err
 }

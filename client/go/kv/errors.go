@@ -62,9 +62,18 @@ func unknownOutcome(cause error) error {
 	return failure(ErrUnknownOutcome, "the write may or may not have been applied; read its keys to find out (%v)", cause)
 }
 
+// gRPC reports the status of a proxy only in its text.
+func isTooLargeForProxy(err error) bool {
+	return strings.HasPrefix(status.Convert(err).Message(), "unexpected HTTP status code received from server: 413")
+}
+
 // errorOf translates gRPC's error. ErrUnavailable means that another attempt may succeed.
 func errorOf(address string, err error) error {
 	code, message := status.Code(err), status.Convert(err).Message()
+	if isTooLargeForProxy(err) {
+		return failure(ErrInvalid, "the proxy at %s has refused the request as too large (HTTP status 413); send less at "+
+			"once, or raise its limit, which is client_max_body_size in nginx", address)
+	}
 	switch code {
 	case codes.Unavailable, codes.Unknown, codes.DeadlineExceeded, codes.ResourceExhausted, codes.Canceled:
 		return failure(ErrUnavailable, "%s: %v: %s", address, code, message)

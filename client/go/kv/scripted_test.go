@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -45,18 +46,76 @@ type scripted struct {
 	mutex   sync.Mutex
 	scripts scripts
 	calls   []received
+
+	lacksExchange, startsNothing atomic.Bool
+	exchanges, canceled          atomic.Int64
 }
 
 func (s *scripted) handle(_ any, stream grpc.ServerStream) error {
 	method, _ := grpc.MethodFromServerStream(stream)
-	method = path.Base(method)
+	if method = path.Base(method); method == "Exchange" {
+		return s.exchange(stream)
+	}
 	service := kvpb.File_ringleader_kv_v1_kv_proto.Services().Get(0)
 	request := dynamicpb.NewMessage(service.Methods().ByName(protoreflect.Name(method)).Input())
 	if err := stream.RecvMsg(request); err != nil {
 		return err
 	}
-	caller, _ := peer.FromContext(stream.Context())
-	serialized, _ := proto.Marshal(request)
+	return s.play(stream.Context(), method, must(proto.Marshal(request)), stream.SendMsg)
+}
+
+// exchange plays the script of each call in the stream.
+func (s *scripted) exchange(stream grpc.ServerStream) error {
+	if s.lacksExchange.Load() {
+		return status.Error(codes.Unimplemented, "scripted")
+	}
+	s.exchanges.Add(1)
+	var mutex sync.Mutex
+	var cancels []context.CancelFunc
+	send := func(results ...*kvpb.CallResult) error {
+		mutex.Lock()
+		defer mutex.Unlock()
+		response := &kvpb.CallsResponse{Results: results}
+		if !s.startsNothing.Load() {
+			response.Started = uint32(len(cancels))
+		}
+		return stream.SendMsg(response)
+	}
+	for {
+		var message kvpb.CallsRequest
+		if stream.RecvMsg(&message) != nil {
+			return nil
+		}
+		for _, call := range message.Calls {
+			ctx, cancel := context.WithCancel(stream.Context())
+			mutex.Lock()
+			index := uint32(len(cancels))
+			cancels = append(cancels, cancel)
+			mutex.Unlock()
+			go func() {
+				last := &kvpb.CallResult{Index: index}
+				err := s.play(ctx, call.Method, call.Request, func(response any) error {
+					if last.Response = must(proto.Marshal(response.(proto.Message))); !strings.HasPrefix(call.Method, "Watch") {
+						return nil
+					}
+					return send(&kvpb.CallResult{Index: index, Response: last.Response, More: true})
+				})
+				last.Code, last.Message = uint32(status.Code(err)), status.Convert(err).Message()
+				_ = send(last)
+			}()
+		}
+		for _, index := range message.Cancel {
+			cancels[index]()
+			s.canceled.Add(1)
+		}
+		if message.WantsReport {
+			_ = send()
+		}
+	}
+}
+
+func (s *scripted) play(ctx context.Context, method string, serialized []byte, send func(any) error) error {
+	caller, _ := peer.FromContext(ctx)
 	s.mutex.Lock()
 	s.calls = append(s.calls, received{method, caller.Addr.String(), serialized})
 	script := s.scripts[method]
@@ -65,20 +124,20 @@ func (s *scripted) handle(_ any, stream grpc.ServerStream) error {
 	}
 	s.mutex.Unlock()
 	if len(script) == 0 {
-		return stream.SendMsg(done)
+		return send(done)
 	}
 	for steps := script[0]; len(steps) > 0; {
 		switch step := steps[0].(type) {
 		case codes.Code:
 			return status.Error(step, "scripted")
 		case proto.Message:
-			_ = stream.SendMsg(step)
+			_ = send(step)
 			steps = steps[1:]
 		case chan any:
 			select {
 			case next := <-step:
 				steps = slices.Insert(slices.Clone(steps), 0, next)
-			case <-stream.Context().Done():
+			case <-ctx.Done():
 				return nil
 			}
 		}

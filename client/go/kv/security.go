@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/metadata"
 )
 
 // The name that all servers share would also match a node, which must never receive a secret.
@@ -96,22 +96,23 @@ func (s *security) verify(state tls.ConnectionState) (err error) {
 	return errors.New("the server's certificate is not that of a coordinator or a gateway")
 }
 
-// authenticate adds the access key to the metadata of an attempt.
-func (s *security) authenticate(ctx context.Context) (context.Context, error) {
+// authenticate returns the access key of an attempt. The provider has `limit` for it, unless that is 0.
+func (s *security) authenticate(ctx context.Context, limit time.Duration) (headers, error) {
 	if s == nil {
-		return ctx, nil
+		return headers{}, nil
+	}
+	if limit != 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
 	}
 	keys, err := s.keys.Retrieve(ctx)
 	if err != nil {
-		return nil, failure(ErrUnavailable, "the provider of the credentials has failed: %v", err)
+		return headers{}, failure(ErrUnavailable, "the provider of the credentials has failed: %v", err)
 	}
 	if strings.ContainsFunc(keys.AccessKeyID+keys.SecretAccessKey+keys.SessionToken,
 		func(character rune) bool { return character < ' ' || character > '~' }) {
-		return nil, failure(ErrAccessDenied, "the credentials contain a line break or another character that no key has")
+		return headers{}, failure(ErrAccessDenied, "the credentials contain a line break or another character that no key has")
 	}
-	pairs := []string{"ringleader-access-key-id", keys.AccessKeyID, "ringleader-secret-access-key", keys.SecretAccessKey}
-	if keys.SessionToken != "" {
-		pairs = append(pairs, "ringleader-session-token", keys.SessionToken)
-	}
-	return metadata.AppendToOutgoingContext(ctx, pairs...), nil
+	return headers{keyID: keys.AccessKeyID, secret: keys.SecretAccessKey, sessionToken: keys.SessionToken}, nil
 }

@@ -3,32 +3,16 @@ package kv
 import (
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 )
 
 // A younger channel may still be in its handshake, which a slow server would never finish if each failure ended it.
 const replaceAfter = 2 * time.Second
 
-// channel is a connection to one server. A retired channel gets no new attempts, and is closed after its last one.
-type channel struct {
-	*grpc.ClientConn
-	index    int
-	address  string
-	openedAt time.Time
-	attempts int
-	traffic  *traffic
-	sharing  sharing
-}
-
 // servers chooses the server of each attempt. All attempts go to one of them until one fails there.
 type servers struct {
-	addresses  []string
-	security   *security
-	aloneUntil atomic.Int64 // see sharing
+	addresses []string
+	security  *security
 
 	mutex    sync.Mutex // also guards channel.attempts
 	channels []*channel // by address; a channel that is not here is retired
@@ -50,23 +34,11 @@ func (s *servers) take() (*channel, error) {
 		return nil, ErrClosed
 	}
 	if s.channels[s.current] == nil {
-		address, counted := s.addresses[s.current], &traffic{}
-		connection, err := grpc.NewClient("passthrough:///"+address,
-			grpc.WithTransportCredentials(s.security.transport()),
-			// HTTPS_PROXY names the way out of a network, and not the way to a cluster inside it.
-			grpc.WithNoProxy(),
-			grpc.WithContextDialer(dialer(s.turns[s.current], counted)),
-			grpc.WithDisableRetry(),
-			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30)),
-			// With adaptive windows, gRPC sends a ping after nearly every response.
-			grpc.WithStaticStreamWindowSize(4<<20), grpc.WithStaticConnWindowSize(16<<20),
-			grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: 20 * time.Second, Backoff: backoff.Config{
-				BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 800 * time.Millisecond}}))
+		opened, err := newChannel(s.current, s.addresses[s.current], s.turns[s.current], s.security)
 		if err != nil {
-			return nil, failure(ErrInvalid, "%s: %v", address, err)
+			return nil, failure(ErrInvalid, "%s: %v", s.addresses[s.current], err)
 		}
-		s.channels[s.current] = &channel{ClientConn: connection, index: s.current, address: address, openedAt: time.Now(),
-			traffic: counted, sharing: sharing{aloneUntil: &s.aloneUntil}}
+		s.channels[s.current] = opened
 	}
 	taken := s.channels[s.current]
 	taken.attempts++

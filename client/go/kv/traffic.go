@@ -28,6 +28,8 @@ type traffic struct {
 
 var processBegan = time.Now()
 
+func sinceStart() time.Duration { return time.Since(processBegan) }
+
 type countedConnection struct {
 	net.Conn
 	traffic *traffic
@@ -36,7 +38,7 @@ type countedConnection struct {
 func (c countedConnection) Read(buffer []byte) (int, error) {
 	count, err := c.Conn.Read(buffer)
 	c.traffic.bytes.Add(int64(count))
-	c.traffic.heardAt.Store(int64(time.Since(processBegan)))
+	c.traffic.heardAt.Store(int64(sinceStart()))
 	return count, err
 }
 
@@ -91,19 +93,20 @@ func (t *traffic) afterSilence(cancel context.CancelCauseFunc) func() {
 	})
 }
 
-// exchangeAlone makes a unary call. After the headers of its response, it lasts while any bytes arrive on the channel.
-func (c *channel) exchangeAlone(ctx context.Context, method string, request, response proto.Message, silence, limit time.Duration) error {
+// callAlone makes a unary call on a stream of its own.
+// After the headers of its response, it lasts while any bytes arrive on the channel.
+func (c *channel) callAlone(ctx context.Context, method string, request, response proto.Message, terms terms) error {
+	ctx, stop := context.WithTimeout(ctx, terms.limit)
+	defer stop()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var hasHeaders atomic.Bool
-	if silence != 0 {
-		// Nothing shows the progress of an upload, so a large request gets more time, but leaves half for a retry.
-		upload := min(time.Duration(proto.Size(request))*time.Second/slowLinkBytesPerSecond, max(0, limit/2-silence))
-		defer cancelWhenSilent(cancel, silence+upload, func() time.Duration {
+	if terms.silence != 0 {
+		defer cancelWhenSilent(cancel, terms.silence+terms.uploadTime(proto.Size(request)), func() time.Duration {
 			if !hasHeaders.Load() {
 				return 0
 			}
-			return time.Duration(c.traffic.heardAt.Load()) + silence - time.Since(processBegan)
+			return time.Duration(c.traffic.heardAt.Load()) + terms.silence - sinceStart()
 		})()
 	}
 	opened, err := c.NewStream(ctx, &grpc.StreamDesc{}, method)

@@ -1,0 +1,90 @@
+package kv
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"ringleader.invalid/ringleader.git/client/go/kv/kvpb"
+)
+
+func TestCallsShareOneStreamUntilItsUploadIsFull(t *testing.T) {
+	t.Parallel()
+	server, bucket := connect(t, patience, scripts{"Get": {{&kvpb.Value{Found: true, Value: []byte("v")}}},
+		"Put": {{codes.FailedPrecondition}, {done}}})
+	equal(t, must(bucket.Get(t.Context(), "k")).Value, 'v')
+	hasKinds(t, bucket.Put(t.Context(), "k", nil, IfAbsent), ErrConditionFailed)
+	hasKinds(t, bucket.Put(t.Context(), "k", make([]byte, 300_000)))
+	equal(t, []int64{server.exchanges.Load()}, 1)
+	hasKinds(t, bucket.Put(t.Context(), "k", make([]byte, 300_000)))
+	equal(t, []int64{server.exchanges.Load()}, 2)
+}
+
+func TestCallsAndWatchesGoAloneToAnOlderServer(t *testing.T) {
+	t.Parallel()
+	script := scripts{"Watch": {{&kvpb.WatchResponse{State: &kvpb.Value{Version: 7}}, silence}}}
+	server, bucket := connect(t, patience, script)
+	server.lacksExchange.Store(true)
+	hasKinds(t, bucket.Put(t.Context(), "k", nil))
+	equal(t, []uint32{requests[kvpb.PutRequest](server, "Put")[0].Call.Attempt}, 1)
+	server, bucket = connect(t, patience, script)
+	server.lacksExchange.Store(true)
+	equal(t, []uint64{must(pull(t, bucket.Watch(t.Context(), "k"))()).Version}, 7)
+}
+
+func TestACallerThatLeavesCancelsOnlyItsOwnCall(t *testing.T) {
+	t.Parallel()
+	release := make(chan any)
+	server, bucket := connect(t, patience, scripts{"Put": {{silence}}, "Delete": {{release}}})
+	ctx, cancel := context.WithCancel(t.Context())
+	var callers sync.WaitGroup
+	var putErr, deleteErr error
+	callers.Add(2)
+	go func() { defer callers.Done(); putErr = bucket.Put(ctx, "k", nil) }()
+	go func() { defer callers.Done(); deleteErr = bucket.Delete(t.Context(), "k") }()
+	until(t, func() bool { return len(server.methods()) >= 2 })
+	cancel()
+	until(t, func() bool { return server.canceled.Load() >= 1 })
+	release <- codes.OK
+	callers.Wait()
+	hasKinds(t, putErr, ErrUnknownOutcome, context.Canceled)
+	hasKinds(t, deleteErr)
+}
+
+func TestAWriteThatWaitsForTheWindowHasNoUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	server, bucket := connect(t, patience, nil)
+	server.startsNothing.Store(true)
+	hasKinds(t, bucket.Put(t.Context(), "k", make([]byte, windowMin)))
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	hasKinds(t, bucket.Put(ctx, "k", nil), ErrUnavailable, context.DeadlineExceeded)
+	equal(t, server.methods(), "Put")
+}
+
+func TestTheWindowFollowsTheDelayOfTheReports(t *testing.T) {
+	w := newWindow()
+	w.limit = 4 * windowMin
+	var sizes []int
+	for _, step := range []struct {
+		delay    time.Duration
+		isReport bool
+	}{{0, false}, {0, true}, {0, true}, {time.Second, true}, {time.Second, false}} {
+		w.noteStarted(pendingCall{cost: 2 * windowMin, isReport: step.isReport}, step.delay)
+		sizes = append(sizes, w.size/windowMin)
+	}
+	equal(t, sizes, 1, 3, 4, 3, 3)
+}
+
+func TestFeedsBeyondAProxysLimitGetAnotherConnection(t *testing.T) {
+	t.Parallel()
+	server, bucket := connect(t, patience, scripts{"Changes": {{&kvpb.ChangesResponse{Position: "p"}, silence}}})
+	for range lastingStreamsMax + 1 {
+		must(pull(t, stream[kvpb.ChangesResponse](t.Context(), bucket.client, kvpb.KeyValue_Changes_FullMethodName,
+			&kvpb.ChangesRequest{}))())
+	}
+	calls := server.received()
+	equal(t, []bool{calls[0].peer == calls[lastingStreamsMax-1].peer, calls[0].peer == calls[lastingStreamsMax].peer}, true, false)
+}
