@@ -22,7 +22,6 @@ std::optional<int64_t> CounterIn(Item item) {
 }
 
 absl::StatusOr<CounterWrite> WriteOfCounter(const CounterChange& change, const Clock& clock) {
-  const std::optional<Item>& found = change.found;
   using Limits = std::numeric_limits<int64_t>;
   const auto number = [](int64_t value) { return AttributeValue::Number(Decimal(value)); };
   const int64_t lowest = Limits::min() - std::min<int64_t>(change.by, 0);
@@ -37,7 +36,7 @@ absl::StatusOr<CounterWrite> WriteOfCounter(const CounterChange& change, const C
              .return_item_on_condition_failure = true};
   if (has_ttl) options.values.Set(":end", ExpiryAfter(change.ttl, clock));
   options.values.Set(":number", number(change.by));
-  if (!found.has_value()) {
+  if (change.step == CounterChange::kAdd) {
     write.update = absl::StrCat("SET #value = if_not_exists(#value, :zero) + :number", lifetime);
     options.condition = absl::StrCat(
         "(attribute_not_exists(#value) OR #value BETWEEN :lowest AND :highest) AND NOT ",
@@ -47,21 +46,21 @@ absl::StatusOr<CounterWrite> WriteOfCounter(const CounterChange& change, const C
     options.values.Set(":highest", number(highest));
     return write;
   }
-  if (MillisToExpiry(*found, kBucketExpiry, clock) <= 0) {
+  if (change.step == CounterChange::kReset) {
     write.update =
         absl::StrCat("SET #value = :number", has_ttl ? ", expires = :end" : " REMOVE expires");
     options.condition = absl::StrCat(
         MUTANT("increment-resets-twice") ? "attribute_exists(#value) OR " : "", kHasExpired);
     return write;
   }
-  const std::optional<int64_t> old = CounterIn(*found);
+  const std::optional<int64_t> old = CounterIn(change.found);
   if (!old.has_value()) return InvalidForBucket("is not a decimal integer of 64 bits");
   if (*old < lowest || *old > highest) return InvalidForBucket("would overflow 64 bits");
   write.update = absl::StrCat("SET #value = :number", lifetime);
   options.condition = absl::StrCat(MUTANT("increment-overwrites") ? "#value <> :old OR " : "",
                                    "#value = :old AND NOT ", kHasExpired);
   options.values.Set(":number", number(*old + change.by));
-  options.values.Set(":old", *found->Find(kBucketValue));
+  options.values.Set(":old", *change.found.Find(kBucketValue));
   return write;
 }
 
@@ -89,7 +88,7 @@ Future<absl::StatusOr<BucketCounter>> AddToCounter(OpenedTable bucket, std::stri
     }
     if (KindOf(written.status()) != ErrorKind::kConditionFailed)
       co_return ForKey(bucket, key, written.status());
-    NoteFailedCounterWrite(written.status(), change);
+    NoteFailedCounterWrite(written.status(), bucket.runtime().clock(), change);
   }
   co_return InBucket(bucket, CounterIsContended(key));
 }
@@ -104,9 +103,22 @@ absl::StatusOr<CounterWrite> NextCounterWrite(const OpenedTable& bucket, absl::s
                   InvalidForBucket("the value of the key ", key, " ", write.status().message()));
 }
 
-// After a failed replacement, the value has most likely become a number.
-void NoteFailedCounterWrite(const absl::Status& failure, CounterChange& change) {
-  change.found = change.found.has_value() ? std::nullopt : FailedItem(failure);
+std::optional<bool> NoteFailedCounterWrite(const absl::Status& failure, const Clock& clock,
+                                           CounterChange& change) {
+  using enum CounterChange::Step;
+  const std::optional<Item> item = FailedItem(failure);
+  const CounterChange::Step failed = std::exchange(change.step, kAdd);
+  if (!item.has_value()) return false;
+  const bool is_same = std::exchange(change.found, *item) == *item;
+  std::optional<bool> is_live;
+  if (!ExpiryMillis(*item, kBucketExpiry, clock).has_value() || failed == kReset) {
+    is_live = true;
+  } else if (failed == kReplace && is_same) {
+    is_live = false;
+  }
+  // A value that another client has changed meanwhile has most likely become a number.
+  if (failed == kAdd || is_same) change.step = is_live == true ? kReplace : kReset;
+  return is_live;
 }
 
 absl::Status CounterIsContended(absl::string_view key) {

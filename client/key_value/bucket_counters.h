@@ -16,10 +16,15 @@ namespace ringleader::key_value {
 // Each further attempt needs another client to have replaced the value in between.
 inline constexpr int kIncrementAttemptsMax = 100;
 
+// An increment first adds to a number. If that fails, the item has expired or holds text. Only the
+// node knows which, so the increment tries to reset the item and then to replace it.
 struct CounterChange {
+  enum Step : uint8_t { kAdd, kReset, kReplace };
+
   int64_t by = 0;
   std::chrono::milliseconds ttl{0};
-  std::optional<Item> found = std::nullopt;  // the item for which the previous write has failed
+  Step step = kAdd;
+  Item found = {};  // after kAdd: the item for which the previous write has failed
 };
 
 struct CounterWrite {
@@ -30,8 +35,10 @@ struct CounterWrite {
 // Fails with kValidation if the value that was found cannot be incremented.
 absl::StatusOr<CounterWrite> NextCounterWrite(const OpenedTable& bucket, absl::string_view key,
                                               const CounterChange& change);
-// Prepares the next write after one whose condition has failed.
-void NoteFailedCounterWrite(const absl::Status& failure, CounterChange& change);
+// Prepares the next write after one whose condition has failed. Returns whether the key had a live
+// value then, if the failure shows that.
+std::optional<bool> NoteFailedCounterWrite(const absl::Status& failure, const Clock& clock,
+                                           CounterChange& change);
 // Returns the error after the last attempt.
 absl::Status CounterIsContended(absl::string_view key);
 

@@ -42,7 +42,7 @@ BucketEntry TakeBucketEntry(Item& item, ReadVersion version, const Clock& clock)
 
 Item ExpiredRange(const Clock& clock) {
   Item values;
-  values.Set(":now", ExpiryAfter({}, clock));
+  values.Set(kNowPlaceholder, ExpiryAfter({}, clock));
   values.Set(":oldest", ExpiryAfter(std::chrono::milliseconds(-kExpiredForMsMax), clock));
   return values;
 }

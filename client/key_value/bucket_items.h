@@ -15,7 +15,7 @@
 namespace ringleader::key_value {
 
 // An expired item counts as missing, although it keeps its version until a node deletes it.
-inline constexpr const char* kHasExpired = "expires BETWEEN :oldest AND :now";
+inline constexpr const char* kHasExpired = "expires BETWEEN :oldest AND :ringleader_now";
 inline constexpr size_t kTransactionKeysMax = 100;
 
 // Returns the key attributes of an item.
@@ -27,7 +27,7 @@ AttributeValue ExpiryAfter(std::chrono::milliseconds ttl, const Clock& clock);
 // Moves the value out of an item that was read at this version.
 BucketEntry TakeBucketEntry(Item& item, ReadVersion version, const Clock& clock);
 
-// Returns the values of kHasExpired.
+// Returns the values of kHasExpired, of which one is kNowPlaceholder.
 Item ExpiredRange(const Clock& clock);
 // Return the condition of a write. The version of a missing item requires that the key is missing.
 WriteOptions RequireVersion(ReadVersion version, const Clock& clock);

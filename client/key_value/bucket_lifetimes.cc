@@ -11,15 +11,12 @@ namespace {
 
 // It keeps the arithmetic within 64 bits.
 constexpr std::chrono::milliseconds kCertainForMax = std::chrono::hours(1);
-// A longer lag shows a node whose clock is ahead, and not the delay of a link.
-constexpr int64_t kCaughtUpMsMax = 1000;
 
 }  // namespace
 
 // A node's clock may be behind, so a time that this client had already seen counts too.
-Lifetimes::Lifetimes(ClusterClock& clock, const data::v1::Response& response, int64_t sent_us)
+Lifetimes::Lifetimes(const ClusterClock& clock, const data::v1::Response& response, int64_t sent_us)
     : clock_(&clock),
-      lagging_clock_(&clock),
       node_us_(std::max({sent_us, response.time_us(), response.latest_time_us()})) {}
 
 bool Lifetimes::IsLive(const Item& item) {
@@ -28,13 +25,7 @@ bool Lifetimes::IsLive(const Item& item) {
 
 bool Lifetimes::IsLive(std::optional<int64_t> ends_ms) {
   if (!ends_ms.has_value()) return true;
-  if (node_us_.has_value()) {
-    if (*ends_ms > *node_us_ / 1000) return true;
-    // The conditions of this client's next writes must find the value expired too.
-    const int64_t lag_ms = *ends_ms - clock_->WallMicros() / 1000;
-    if (lag_ms > 0 && lag_ms <= kCaughtUpMsMax) lagging_clock_->Take(*ends_ms * 1000);
-    return false;
-  }
+  if (node_us_.has_value()) return *ends_ms > *node_us_ / 1000;
   certain_for_ = certain_for_.value_or(kCertainForMax);
   if (*ends_ms <= clock_->WallMicros() / 1000) return false;
   const std::optional<int64_t> latest_us = clock_->LatestMicros();

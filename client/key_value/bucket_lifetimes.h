@@ -19,7 +19,7 @@ class Lifetimes {
   explicit Lifetimes(const ClusterClock& clock) : clock_(&clock) {}
   // Judges the response to a request with `wants_time` by the node's time. `sent_us` is the clock's
   // time when the request was sent.
-  Lifetimes(ClusterClock& clock, const data::v1::Response& response, int64_t sent_us);
+  Lifetimes(const ClusterClock& clock, const data::v1::Response& response, int64_t sent_us);
 
   // The result holds only unless is_in_doubt() is true afterwards.
   bool IsLive(const Item& item);
@@ -30,7 +30,6 @@ class Lifetimes {
 
  private:
   const ClusterClock* clock_;
-  ClusterClock* lagging_clock_ = nullptr;  // the same, if a node decides
   std::optional<int64_t> node_us_;
   bool is_in_doubt_ = false;
   std::optional<Duration> certain_for_;

@@ -69,16 +69,17 @@ absl::StatusOr<TransactionAction> ActionOf(const CommittedKey& part) {
 }
 
 // The action of an increment also has the counter's own condition. Another version returns no item.
-bool IsCallersFailure(const KeyChange& change, const absl::Status& reason) {
+// If the counter's condition may be the cause, this prepares its next write.
+bool IsCallersFailure(CommittedKey& key, const absl::Status& reason) {
+  const KeyChange& change = key.change;
   if (change.kind != ActionKind::kUpdate) return true;
-  const std::optional<Item> item = FailedItem(reason);
-  const bool is_live = item.has_value() &&
-                       MillisToExpiry(*item, kBucketExpiry, change.bucket->runtime().clock()) > 0;
+  const std::optional<bool> is_live =
+      NoteFailedCounterWrite(reason, change.bucket->runtime().clock(), key.counter);
   return change.has_condition && is_live == (change.version == ReadVersion());
 }
 
 // Returns the error of the caller's first false condition. `others` have the last reasons.
-absl::Status FalseCondition(const std::vector<CommittedKey>& keys,
+absl::Status FalseCondition(std::vector<CommittedKey>& keys,
                             const std::vector<TransactionAction>& others,
                             const std::vector<absl::Status>& reasons) {
   absl::Status other;
@@ -94,7 +95,8 @@ absl::Status FalseCondition(const std::vector<CommittedKey>& keys,
   }
   for (size_t i = 0; i < keys.size(); ++i) {
     const auto& [key, change, counter] = keys[i];
-    if (KindOf(reasons[i]) == ErrorKind::kConditionFailed && IsCallersFailure(change, reasons[i])) {
+    if (KindOf(reasons[i]) == ErrorKind::kConditionFailed &&
+        IsCallersFailure(keys[i], reasons[i])) {
       return InBucket(*change.bucket, WithFailure(reasons[i], FailedCondition(key, change.version),
                                                   {change.bucket->name(), key}));
     }
@@ -138,9 +140,7 @@ Future<absl::Status> CommitKeys(OpenedTable sender, std::vector<CommittedKey> ke
       co_return failed;
     repeated = nullptr;
     for (size_t i = 0; i < keys.size(); ++i) {
-      if (KindOf(reasons[i]) != ErrorKind::kConditionFailed) continue;
-      NoteFailedCounterWrite(reasons[i], keys[i].counter);
-      repeated = &keys[i];
+      if (KindOf(reasons[i]) == ErrorKind::kConditionFailed) repeated = &keys[i];
     }
     if (repeated == nullptr)
       co_return InBucketOfError(sender, keys, OtherCancellation(status, reasons));

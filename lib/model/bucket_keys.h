@@ -8,6 +8,9 @@ namespace ringleader::key_value {
 inline constexpr const char* kBucketKey = "key";
 inline constexpr const char* kBucketPartition = "bucket";
 inline constexpr const char* kBucketPartitionValue = "keys";
+// The placeholder of the present time in a write's condition, in seconds since 1970. The client's
+// time lags by the delay of its link, so the leader raises the value to its own.
+inline constexpr const char* kNowPlaceholder = ":ringleader_now";
 
 // Returns whether a data.v1.Request reads one partition's share of a prefix of a hashed bucket.
 template <typename Request>

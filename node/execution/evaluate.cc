@@ -4,7 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "common/probes/mutants.h"
+#include "model/bucket_keys.h"
 #include "model/error.h"
 #include "model/error_cause.h"
 #include "model/expression/key_paths.h"
@@ -25,6 +28,9 @@ constexpr absl::string_view kConditionFailed = "The conditional request failed";
 
 // What the three kinds of write have in common, taken apart.
 struct WriteParts {
+  explicit WriteParts(ReadMicros clock) : now(clock) {}
+
+  const ReadMicros now;
   model::Placeholders placeholders;
   std::optional<model::Condition> condition;
   std::optional<model::Update> update;
@@ -48,9 +54,30 @@ absl::Status CheckReturnValues(ReturnValues values, bool is_update) {
   return model::ValidationError("ReturnValues can only be ALL_OLD or NONE");
 }
 
+// Returns the expressions' values, with the leader's time if that is later than the client's.
+absl::StatusOr<Item> ValuesOfWrite(const data::v1::Expressions& expressions, ReadMicros now) {
+  ASSIGN_OR_RETURN(Item values, model::DecodeItem(expressions.values()));
+  const model::AttributeValue* const given = values.Find(key_value::kNowPlaceholder);
+  if (given == nullptr || given->type() != model::AttributeType::kNumber ||
+      MUTANT("write-trusts-clients-time"))
+    return values;
+  ASSIGN_OR_RETURN(model::Decimal seconds,
+                   model::Decimal::Parse(absl::StrCat(now() / 1000, "e-3")));
+  if (given->number() < seconds)
+    values.Set(key_value::kNowPlaceholder, model::AttributeValue::Number(std::move(seconds)));
+  return values;
+}
+
+absl::StatusOr<model::Placeholders> PlaceholdersWith(const data::v1::Expressions& expressions,
+                                                     Item values) {
+  return model::Placeholders::Make({expressions.names().begin(), expressions.names().end()},
+                                   std::move(values));
+}
+
 absl::Status ParseExpressions(const data::v1::Expressions& expressions, bool is_update,
                               const model::KeySchema& key, WriteParts* parts) {
-  ASSIGN_OR_RETURN(parts->placeholders, MakePlaceholders(expressions));
+  ASSIGN_OR_RETURN(Item values, ValuesOfWrite(expressions, parts->now));
+  ASSIGN_OR_RETURN(parts->placeholders, PlaceholdersWith(expressions, std::move(values)));
   if (is_update && !expressions.update().empty()) {
     ASSIGN_OR_RETURN(parts->update,
                      model::Update::Parse(expressions.update(), &parts->placeholders));
@@ -222,8 +249,8 @@ absl::Status DecodeStored(const std::optional<std::string>& bytes, Item* item) {
 
 absl::StatusOr<Evaluation> Evaluate(const data::v1::Request& request, const TableInfo& table,
                                     const model::TokenRange& range, const ReadCurrent& current,
-                                    bool measures) {
-  WriteParts parts;
+                                    ReadMicros now, bool measures) {
+  WriteParts parts(now);
   parts.measures = measures;
   if (absl::Status taken = TakeApart(request, table, range, &parts); !taken.ok()) {
     return Refused(taken);
@@ -270,15 +297,15 @@ bool IsBlindPut(const data::v1::Request& request, const TableInfo& table) {
 }
 
 absl::StatusOr<Evaluation> EvaluateWrite(const data::v1::Request& request, const TableInfo& table,
-                                         const model::TokenRange& range,
-                                         const ReadCurrent& current) {
-  return Evaluate(request, table, range, current, /*measures=*/false);
+                                         const model::TokenRange& range, const ReadCurrent& current,
+                                         ReadMicros now) {
+  return Evaluate(request, table, range, current, now, /*measures=*/false);
 }
 
 absl::StatusOr<Evaluation> EvaluateAction(const data::v1::Request& action, const TableInfo& table,
                                           const model::TokenRange& range,
-                                          const ReadCurrent& current) {
-  return Evaluate(action, table, range, current, /*measures=*/true);
+                                          const ReadCurrent& current, ReadMicros now) {
+  return Evaluate(action, table, range, current, now, /*measures=*/true);
 }
 
 absl::StatusOr<Evaluation> EvaluateCommit(const std::string& key, std::optional<std::string> after,
@@ -346,10 +373,8 @@ absl::Status CheckKeyPaths(const model::KeySchema& key,
 }
 
 absl::StatusOr<model::Placeholders> MakePlaceholders(const data::v1::Expressions& expressions) {
-  std::vector<std::pair<std::string, std::string>> names(expressions.names().begin(),
-                                                         expressions.names().end());
   ASSIGN_OR_RETURN(Item values, model::DecodeItem(expressions.values()));
-  return model::Placeholders::Make(std::move(names), std::move(values));
+  return PlaceholdersWith(expressions, std::move(values));
 }
 
 }  // namespace ringleader

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -69,16 +70,19 @@ inline constexpr size_t kMutationBytesMax = 14 << 20;
 using ReadCurrent =
     std::function<absl::StatusOr<std::optional<std::string>>(const std::string& key)>;
 
+// Returns the time that replaces an earlier value of key_value::kNowPlaceholder.
+using ReadMicros = absl::FunctionRef<int64_t()>;
+
 // `request` holds a put, a delete or an update. An error only if the current item can't be read.
 absl::StatusOr<Evaluation> EvaluateWrite(const data::v1::Request& request, const TableInfo& table,
-                                         const model::TokenRange& range,
-                                         const ReadCurrent& current);
+                                         const model::TokenRange& range, const ReadCurrent& current,
+                                         ReadMicros now);
 
 // Evaluates one action of a transaction, which may also be a check. Sets the response's item_bytes
 // to the size of the item that the action writes.
 absl::StatusOr<Evaluation> EvaluateAction(const data::v1::Request& action, const TableInfo& table,
                                           const model::TokenRange& range,
-                                          const ReadCurrent& current);
+                                          const ReadCurrent& current, ReadMicros now);
 
 // Returns the mutations that write `after` under `key`, or delete the item if it has no value. The
 // change was validated when its transaction prepared it, so it is never refused.

@@ -270,10 +270,11 @@ absl::StatusOr<Evaluation> PartitionLeader::EvaluateItemWrite(const WaitingReque
   const ReadCurrent current = [this, seen_batch](const std::string& key) {
     return pipeline_.CurrentItem(key, seen_batch);
   };
+  const auto now = [this] { return context_.LatestMicros(); };
   if (request.has_stamp()) return EvaluateReplicated(request, table, range, current);
   if (table.replication.id == 0 && !request.has_unchanged())
-    return EvaluateWrite(request, table, range, current);
-  ASSIGN_OR_RETURN(Evaluation evaluation, EvaluateWrite(request, table, range, current));
+    return EvaluateWrite(request, table, range, current, now);
+  ASSIGN_OR_RETURN(Evaluation evaluation, EvaluateWrite(request, table, range, current, now));
   if (request.has_unchanged() && evaluation.kind != Evaluation::Kind::kRefused) {
     ASSIGN_OR_RETURN(const bool holds,
                      participant_.IsUnchanged(evaluation.key(), request.unchanged(), seen_batch));

@@ -99,9 +99,10 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
   const ReadCurrent current = [this, seen](const std::string& key) {
     return leader_.pipeline.CurrentItem(key, seen);
   };
+  const auto now = [this] { return context_.LatestMicros(); };
   ASSIGN_OR_RETURN(Evaluation evaluation,
                    EvaluateAction(measured.has_value() ? *measured : action, table,
-                                  *context_.state.stored().range, current));
+                                  *context_.state.stored().range, current, now));
   if (table.replication.id != 0) {
     RETURN_IF_ERROR(StampRequest(action, table, leader_.pipeline.NextTimeMicros(),
                                  /*is_expiry=*/false, current, evaluation));
