@@ -76,6 +76,7 @@ CachedReads::CachedReads(const CacheOptions& options, RequestSender& router, Net
       cache_(clock, {.bytes_max = options.bytes_max}),
       keys_(options.tables, cache_.sections()),
       policy_(options.bytes_max),
+      credit_(lane.is_gateway ? std::make_unique<FillCredit>(options.bytes_max) : nullptr),
       routes_(router, [this, &network, &clock, named = Named(lane, options.name),
                        id = random.Next()](const std::string& address) {
         CacheLane::Observer& observer = *this;
@@ -166,7 +167,8 @@ void CachedReads::ReadPage(data::v1::Request query, ResponseCallback done) {
   BeginSoon(std::move(key), {.request = std::move(query), .done = IgnoringWatch(std::move(done))});
 }
 
-void CachedReads::Execute(data::v1::Request request, ResponseCallback done) {
+void CachedReads::Execute(data::v1::Request request, ResponseCallback done,
+                          RequestSender* cold_router) {
   if (!request.has_get() && !request.has_query())
     return router_.Execute(std::move(request), std::move(done));
   std::optional<std::string> key = keys_.KeyOfRead(request);
@@ -181,6 +183,12 @@ void CachedReads::Execute(data::v1::Request request, ResponseCallback done) {
   ItemCache::Found found = ItemCache::Found::kMiss;
   auto answer = AnswerFromMemory(*key, reader, &found);
   if (answer.has_value()) return done(*std::move(answer));
+  if (credit_ != nullptr && !credit_->MayTry(model::TableInKey(*key))) {
+    misses_.Add();
+    CountUncached(Uncached::kRarelyRead);
+    return (cold_router == nullptr ? router_ : *cold_router)
+        .Execute(std::move(reader.request), std::move(done));
+  }
   reader.done = IgnoringWatch(std::move(done));
   BeginSoon(*std::move(key), std::move(reader));
 }
@@ -311,7 +319,9 @@ void CachedReads::Begin(std::string key, Reader reader) {
     if (found == ItemCache::Found::kOver) expired_.Add();
   }
   misses_.Add();
-  policy_.CreditTable(key, cache_.TakeTableHits(key));
+  const uint32_t hits = cache_.TakeTableHits(key);
+  policy_.CreditTable(key, hits);
+  if (credit_ != nullptr && reader.is_filling) credit_->NoteTry(model::TableInKey(key), hits);
   if (const std::optional<Uncached> objection = ObjectionTo(key, reader)) {
     CountUncached(*objection);
     return AskRouter(std::move(reader), std::move(key));

@@ -31,6 +31,7 @@
 #include "client/cache/cache_keys.h"
 #include "client/cache/cache_lane.h"
 #include "client/cache/cache_routes.h"
+#include "client/cache/fill_credit.h"
 #include "client/cache/invalidation_notices.h"
 #include "client/cache/item_cache.h"
 #include "client/cache/item_watches.h"
@@ -85,8 +86,10 @@ class CachedReads : private CacheLane::Observer {
   // Carries out any request, for a process that routes those of others. What is in memory is
   // answered at once, `done` inside; otherwise `done` runs on the executor. An eventually
   // consistent read is answered from memory too, but brings nothing into it: any replica may answer
-  // it.
-  void Execute(data::v1::Request request, ResponseCallback done);
+  // it. In a gateway, a miss that FillCredit keeps from the cache goes to `cold_router`, if that is
+  // given, and `done` runs on that router's executor.
+  void Execute(data::v1::Request request, ResponseCallback done,
+               RequestSender* cold_router = nullptr);
 
   // Drops the attributes of a cached item, and keeps its version and its lease. Execute then misses
   // the item. It is for an owner that holds the item itself, and reads with no other method.
@@ -188,6 +191,7 @@ class CachedReads : private CacheLane::Observer {
   ItemCache cache_;
   CacheKeys keys_;
   LeasePolicy policy_;
+  const std::unique_ptr<FillCredit> credit_;  // null unless it is a gateway's
   PageHolds holds_{cache_, policy_, [this](const std::string& page) { watches_.Gone(page); }};
   ItemWatches watches_{cache_, policy_, executor_};
   CacheRoutes routes_;

@@ -108,7 +108,7 @@ class DataDoor::Path final : public DataPath {
         });
       };
     }
-    chosen.ExecuteFor(std::move(callers), std::move(request), std::move(done));
+    chosen.ExecuteFrom(home_, std::move(callers), std::move(request), std::move(done));
   }
   uint32_t cluster_version() const override { return home_.cluster_version(); }
   uint64_t formation() const override { return home_.formation(); }

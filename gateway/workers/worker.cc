@@ -90,8 +90,8 @@ std::string Worker::Refusal() const {
                           : "Upgrade the gateway.");
 }
 
-void Worker::ExecuteFor(flow::Callers callers, data::v1::Request request,
-                        client::ResponseCallback done) {
+void Worker::ExecuteFrom(Worker& home, flow::Callers callers, data::v1::Request request,
+                         client::ResponseCallback done) {
   if (!serves_) return done(UnavailableResponse(request.id(), Refusal()));
   request.set_relayed(true);
   client::ResponseCallback outward = [done = std::move(done)](Response response) mutable {
@@ -102,16 +102,16 @@ void Worker::ExecuteFor(flow::Callers callers, data::v1::Request request,
       ReadIndex(std::move(read), std::move(reply));
     });
   } else if (request.has_get() || request.has_query()) {
-    Send(std::move(request), std::move(outward));
+    Send(home, std::move(request), std::move(outward));
   } else {
     client::CachedReads::ReleaseBeforeWrite(caches_, request);
     router_->ExecuteFor(std::move(callers), std::move(request), std::move(outward));
   }
 }
 
-void Worker::Send(data::v1::Request request, client::ResponseCallback done) {
+void Worker::Send(Worker& home, data::v1::Request request, client::ResponseCallback done) {
   if (cached_ == nullptr) return router_->Execute(std::move(request), std::move(done));
-  cached_->Execute(std::move(request), std::move(done));
+  cached_->Execute(std::move(request), std::move(done), home.router_.get());
 }
 
 // The router confirms a missing table with the metadata leader, but judges an index by its map. It
@@ -123,7 +123,7 @@ void Worker::ReadIndex(data::v1::Request request, client::ResponseCallback done)
                                             : map.FindTable(request.table_name());
   if (table == nullptr ||
       client::CheckIndexIsReadable(table->schema, client::IndexNameOf(request)).ok()) {
-    return Send(std::move(request), std::move(done));
+    return Send(*this, std::move(request), std::move(done));
   }
   if (index_questions_ >= kIndexQuestionsMax) {
     return done(UnavailableResponse(request.id(), "too many requests name an unknown index"));

@@ -42,7 +42,13 @@ class Worker final : public DataPath {
   }
 
   void ExecuteFor(flow::Callers callers, data::v1::Request request,
-                  client::ResponseCallback done) override;
+                  client::ResponseCallback done) override {
+    ExecuteFrom(*this, std::move(callers), std::move(request), std::move(done));
+  }
+  // Executes a request of the worker `home`. A read that this cache neither has nor wants goes
+  // through the router of `home`, where it shares a frame with its batch.
+  void ExecuteFrom(Worker& home, flow::Callers callers, data::v1::Request request,
+                   client::ResponseCallback done);
 
   // Takes a complete map, or the changes since the previous one. `on_misfit` runs on the executor
   // if the changes do not fit, so that a complete map is needed.
@@ -62,7 +68,7 @@ class Worker final : public DataPath {
   client::Admin& admin() override { return admin_; }
 
  private:
-  void Send(data::v1::Request request, client::ResponseCallback done);
+  void Send(Worker& home, data::v1::Request request, client::ResponseCallback done);
   void ReadIndex(data::v1::Request request, client::ResponseCallback done);
   // `current` is the metadata leader's description of the table.
   void ReadIndexOf(const coordinator::v1::Table& current, data::v1::Request request,
