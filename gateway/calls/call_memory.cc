@@ -34,6 +34,12 @@ void CallMemory::Charge::Add(uint64_t bytes) {
   other_bytes_ += bytes;
 }
 
+void CallMemory::Charge::FreeParts(uint64_t freed, uint64_t parts) {
+  const uint64_t bytes = other_bytes_ / parts * freed;
+  owner_->budget_->Add(use(), -static_cast<int64_t>(bytes));
+  other_bytes_ -= bytes;
+}
+
 bool CallMemory::Charge::TryCover(uint64_t bytes) {
   if (bytes <= result_bytes_) return true;
   const ShareId wanted = ShareFor(bytes);

@@ -57,6 +57,8 @@ class CallMemory {
     [[nodiscard]] bool TryAdd(uint64_t bytes);
     // Does the same whether they fit or not.
     void Add(uint64_t bytes);
+    // Frees so many of `parts` equal parts of those bytes.
+    void FreeParts(uint64_t freed, uint64_t parts);
 
     // Makes the charge cover results of `bytes` in all. Returns false if there is no room.
     [[nodiscard]] bool TryCover(uint64_t bytes);

@@ -77,7 +77,8 @@ void GatewayCall::Run(std::shared_ptr<CallPath> path, Terms terms, Executor& exe
                       Handler handler) {
   const auto call = std::make_shared<GatewayCall>(Private(), std::move(path), std::move(terms));
   const Terms& own = call->terms_;
-  const uint64_t bytes = RequestAdmission::kRequestOverheadBytes + own.arrival.body_bytes;
+  const uint64_t bytes = RequestAdmission::kRequestOverheadBytes + own.arrival.body_bytes +
+                         (own.arrival.requests - 1) * RequestAdmission::kBatchedOverheadBytes;
   if (own.policy == CallPolicy::kLasting) return handler(call, call->charge_.TryAdd(bytes));
   call->charge_.Add(bytes);
   if (own.policy != CallPolicy::kThrottled || !own.is_queued) return handler(call, true);
@@ -85,6 +86,9 @@ void GatewayCall::Run(std::shared_ptr<CallPath> path, Terms terms, Executor& exe
   auto start = [call, &executor, next = std::move(handler)](
                    std::optional<RequestAdmission::Ticket> ticket, bool has_waited) mutable {
     call->ticket_ = ticket;
+    if (ticket.has_value())
+      call->charge_.Add((call->held_ - 1) * (RequestAdmission::kRequestOverheadBytes -
+                                             RequestAdmission::kBatchedOverheadBytes));
     if (has_waited) call->waited_ = call->Elapsed();
     if (ticket.has_value() && has_waited)
       return executor.Post([call, later = std::move(next)]() mutable { later(call, true); });
@@ -123,7 +127,7 @@ void GatewayCall::Serve(std::shared_ptr<CallPath> path, Terms terms, DataPath& d
 
 void GatewayCall::NoteRefusal() const {
   serving::Activity& activity = path_->activity();
-  if (const uint64_t weight = activity.Sample()) {
+  if (const uint64_t weight = activity.Sample() * terms_.arrival.requests) {
     const uint64_t reads = terms_.is_read ? weight : 0;
     activity.Count(path_->SubjectOf(table()), {reads, weight - reads, weight});
   }
@@ -142,33 +146,43 @@ absl::Status GatewayCall::Authorize(data::v1::Request& request) const {
 }
 
 // A caller that closes its side of a connection at once may still read the answer.
-bool GatewayCall::IsAbandoned() const {
-  const Duration wanted_for = flow::HasLeft(terms_.arrival.has_left)
-                                  ? std::min(terms_.arrival.timeout, flow::kCallerPatienceMin)
-                                  : terms_.arrival.timeout;
+bool GatewayCall::IsAbandoned(const Patience& patience) const {
+  const Duration wanted_for = flow::HasLeft(patience.has_left)
+                                  ? std::min(patience.timeout, flow::kCallerPatienceMin)
+                                  : patience.timeout;
   return wanted_for != Duration::max() && Elapsed() >= wanted_for;
 }
 
 void GatewayCall::Execute(DataPath& path, data::v1::Request request,
                           client::ResponseCallback done) const {
+  Execute(path, patience(), std::move(request), std::move(done));
+}
+
+void GatewayCall::Execute(DataPath& path, const Patience& patience, data::v1::Request request,
+                          client::ResponseCallback done) const {
   if (const absl::Status allowed = Authorize(request); !allowed.ok())
     return done(access::RefusalResponse(request.id(), allowed));
-  ExecuteAuthorized(path, std::move(request), std::move(done));
+  Send(path, patience, std::move(request), std::move(done));
 }
 
 void GatewayCall::ExecuteAuthorized(DataPath& path, data::v1::Request request,
                                     client::ResponseCallback done) const {
-  if (IsAbandoned()) return done(NotExecuted(request.id(), /*is_abandoned=*/true));
-  if (terms_.arrival.timeout != Duration::max()) {
+  Send(path, patience(), std::move(request), std::move(done));
+}
+
+void GatewayCall::Send(DataPath& path, const Patience& patience, data::v1::Request request,
+                       client::ResponseCallback done) const {
+  if (IsAbandoned(patience)) return done(NotExecuted(request.id(), /*is_abandoned=*/true));
+  if (patience.timeout != Duration::max()) {
     const Duration own = request.timeout_ms() == 0
                              ? path.router().options().timeout
                              : std::chrono::milliseconds(request.timeout_ms());
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(
-        std::min(own, terms_.arrival.timeout - Elapsed()));
+    const auto left =
+        std::chrono::ceil<std::chrono::milliseconds>(std::min(own, patience.timeout - Elapsed()));
     request.set_timeout_ms(static_cast<uint32_t>(std::max<int64_t>(left.count(), 1)));
   }
   flow::Callers callers;
-  if (terms_.arrival.has_left != nullptr) callers.Add(terms_.arrival.has_left);
+  if (patience.has_left != nullptr) callers.Add(patience.has_left);
   path.ExecuteFor(std::move(callers), std::move(request), std::move(done));
 }
 
@@ -182,36 +196,46 @@ bool GatewayCall::HoldResponse(uint64_t bytes) {
   return true;
 }
 
+// A batch leaves by halves. That takes few locks, and a slow call holds only its own place.
 void GatewayCall::End(const Outcome& outcome) {
-  Count(outcome);
-  Leave(outcome);
+  if (open_ > 0) --open_;
+  if (open_ == 0) Count(outcome);
+  if (open_ > 0 && terms_.is_counted) Record(outcome);
+  largest_bytes_ = std::max(largest_bytes_, outcome.response_bytes);
+  if (open_ <= held_ / 2) Leave(outcome, held_ - open_);
 }
 
-void GatewayCall::Leave(const Outcome& outcome) {
+void GatewayCall::Leave(const Outcome& outcome, uint32_t calls) {
   wanted_bytes_ = std::max(wanted_bytes_, charge_.result_bytes());
-  charge_.Release();
+  calls == held_ ? charge_.Release() : charge_.FreeParts(calls, held_);
+  held_ -= calls;
   if (!ticket_.has_value()) return;
-  const RequestAdmission::Ticket ticket = *std::exchange(ticket_, std::nullopt);
+  const RequestAdmission::Ticket ticket = *ticket_;
+  if (held_ == 0) ticket_.reset();
   Duration other_waits(0);
   if (outcome.timing != nullptr) {
     const Duration latency = WaiterElapsed(ticket.started, path_->clock().Now());
     other_waits = latency - client::QueueingIn(latency, *outcome.timing);
   }
   const bool has_succeeded = outcome.result == serving::TableResult::kOk;
-  path_->admission().Leave(ticket, has_succeeded,
-                           has_succeeded ? outcome.response_bytes : wanted_bytes_, other_waits);
+  path_->admission().Leave(ticket, has_succeeded, has_succeeded ? largest_bytes_ : wanted_bytes_,
+                           other_waits, calls);
 }
 
 void GatewayCall::Count(const Outcome& outcome) {
-  if (!std::exchange(terms_.is_counted, false)) return;
+  if (std::exchange(terms_.is_counted, false)) Record(outcome);
+}
+
+void GatewayCall::Record(const Outcome& outcome) {
+  using enum serving::TableAccess;
   const Duration elapsed = Elapsed();
-  const auto count = [this, elapsed](absl::string_view name, serving::TableResult result) {
-    using enum serving::TableAccess;
-    if (const auto counts = path_->activity().tables().Find(name))
-      counts->Record(terms_.is_read ? kRead : kWrite, result, elapsed);
+  const auto count = [&](serving::TableCounts* counts, serving::TableResult result) {
+    if (counts != nullptr) counts->Record(terms_.is_read ? kRead : kWrite, result, elapsed);
   };
-  if (outcome.tables.empty()) count(table(), outcome.result);
-  for (const auto& [name, result] : outcome.tables) count(name, result);
+  serving::TableMetrics& tables = path_->activity().tables();
+  if (outcome.tables.empty() && counts_ == nullptr) counts_ = tables.Find(table());
+  if (outcome.tables.empty()) count(counts_.get(), outcome.result);
+  for (const auto& [name, result] : outcome.tables) count(tables.Find(name).get(), result);
   if (terms_.policy != CallPolicy::kLasting && path_->activity().IsSlow(elapsed))
     NoteSlow(outcome, elapsed);
 }

@@ -5,6 +5,9 @@
 //   Execute   authorizes a native request, and sends it unless the caller has given up
 //   End       frees the call's place and its charge, and counts it
 //
+// A batch whose arrival has several `requests` is admitted and charged once. Each of its calls has
+// its own Patience and its own End.
+//
 // Threads: one thread uses a call at a time. Any thread may call the const methods.
 #ifndef RINGLEADER_GATEWAY_CALLS_GATEWAY_CALL_H_
 #define RINGLEADER_GATEWAY_CALLS_GATEWAY_CALL_H_
@@ -57,6 +60,11 @@ class GatewayCall {
     bool is_counted = true;     // false if the protocol counts each request of a batch itself
     uint64_t unread_bytes = 0;  // as in CallMemory::Charge
   };
+  // How long a caller waits for its outcome.
+  struct Patience {
+    Duration timeout = Duration::max();  // from the arrival
+    flow::DepartureFlag has_left = nullptr;
+  };
   struct Outcome {
     serving::TableResult result = serving::TableResult::kOk;
     uint64_t response_bytes = 0;
@@ -78,12 +86,16 @@ class GatewayCall {
                     data::v1::Request request, Served done);
 
   GatewayCall(Private, std::shared_ptr<CallPath> path, Terms terms);
-  ~GatewayCall() { Leave({.result = serving::TableResult::kServerError, .timing = nullptr}); }
+  ~GatewayCall() {
+    Leave({.result = serving::TableResult::kServerError, .timing = nullptr}, held_);
+  }
 
   // Checks a request and binds it to the verdict, with the errors of access::AuthorizeRequest.
   absl::Status Authorize(data::v1::Request& request) const;
   // Authorizes a request, and executes it as DataPath::Execute does.
   void Execute(DataPath& path, data::v1::Request request, client::ResponseCallback done) const;
+  void Execute(DataPath& path, const Patience& patience, data::v1::Request request,
+               client::ResponseCallback done) const;
   // Executes a part of a call that had to be authorized as a whole.
   void ExecuteAuthorized(DataPath& path, data::v1::Request request,
                          client::ResponseCallback done) const;
@@ -98,12 +110,16 @@ class GatewayCall {
 
   void End(const Outcome& outcome);
   // Counts the call before its end, as a stream does at its first message. Only the first counts.
+  // It is not for a batch.
   void Count(const Outcome& outcome);
 
   // Returns the time since the request reached the process.
   Duration Elapsed() const { return HolderElapsed(received_, path_->clock().Now()); }
   // Returns whether nobody waits for the call's outcome any more.
-  bool IsAbandoned() const;
+  bool IsAbandoned() const { return IsAbandoned(patience()); }
+  bool IsAbandoned(const Patience& patience) const;
+  // Returns that of the arrival.
+  Patience patience() const { return {terms_.arrival.timeout, terms_.arrival.has_left}; }
   const Identity& identity() const { return terms_.identity; }
   const std::string& table() const { return terms_.arrival.table; }
   // A protocol may learn these three only when it parses the admitted request.
@@ -112,7 +128,10 @@ class GatewayCall {
   void set_is_read(bool is_read) { terms_.is_read = is_read; }
 
  private:
-  void Leave(const Outcome& outcome);
+  void Send(DataPath& path, const Patience& patience, data::v1::Request request,
+            client::ResponseCallback done) const;
+  void Record(const Outcome& outcome);
+  void Leave(const Outcome& outcome, uint32_t calls);
   void NoteRefusal() const;
   void NoteSlow(const Outcome& outcome, Duration elapsed) const;
 
@@ -121,7 +140,11 @@ class GatewayCall {
   const Instant received_;
   Duration waited_;  // in its socket and for its admission
   std::optional<RequestAdmission::Ticket> ticket_;
-  uint64_t wanted_bytes_ = 0;  // of its response, also if that had no room
+  uint32_t open_ = terms_.arrival.requests;       // the calls that have not ended
+  uint32_t held_ = open_;                         // and those that still hold their places
+  uint64_t largest_bytes_ = 0;                    // of their responses
+  std::shared_ptr<serving::TableCounts> counts_;  // of the arrival's table, once it is needed
+  uint64_t wanted_bytes_ = 0;                     // of its response, also if that had no room
   CallMemory::Charge charge_;
 };
 

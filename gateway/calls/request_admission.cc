@@ -72,21 +72,21 @@ bool RequestAdmission::HasRoom(const Flow& flow) const {
   return flow.is_native ? flow.window.running_bytes() < bytes_max_ / 2 : flow.window.HasRoom();
 }
 
-RequestAdmission::Ticket RequestAdmission::Take(Flow& flow, uint64_t body_bytes,
+RequestAdmission::Ticket RequestAdmission::Take(Flow& flow, uint64_t body_bytes, uint32_t requests,
                                                 const Instant& now) {
-  const uint64_t request_bytes = kRequestOverheadBytes + body_bytes;
+  const uint64_t request_bytes = kRequestOverheadBytes + body_bytes / requests;
   const uint64_t bytes = request_bytes + std::min(flow.response_bytes, bytes_max_ / 2);
-  flow.window.Take(bytes);
-  running_bytes_ += bytes;
-  flow.request_bytes += request_bytes;
-  ++flow.tickets;
+  for (uint32_t each = 0; each < requests; ++each) flow.window.Take(bytes);
+  running_bytes_ += requests * bytes;
+  flow.request_bytes += requests * request_bytes;
+  flow.tickets += requests;
   flow.moved = now;
   return {&flow, bytes, request_bytes, flow.round, now};
 }
 
-void RequestAdmission::CountWaiting(uint64_t body_bytes, int64_t requests) {
-  const int64_t bytes = requests * static_cast<int64_t>(kRequestOverheadBytes + body_bytes);
-  waiting_bytes_ += static_cast<uint64_t>(bytes);
+uint64_t RequestAdmission::BytesOf(const Waiting& waiting) {
+  return kRequestOverheadBytes + (waiting.requests - 1) * kBatchedOverheadBytes +
+         waiting.body_bytes;
 }
 
 void RequestAdmission::Enter(const Arrival& arrival, Start start) {
@@ -103,13 +103,14 @@ void RequestAdmission::Enter(const Arrival& arrival, Start start) {
     if (Throttles(flow, arrival, now)) {
       flow.is_overloaded = true;
     } else if (flow.waiting.empty() && HasRoom(flow)) {
-      ticket = Take(flow, arrival.body_bytes, now);
+      ticket = Take(flow, arrival.body_bytes, arrival.requests, now);
     } else {
       CHECK_GT(flow.window.running(), 0U);
-      flow.waiting.Push({arrival.body_bytes, std::exchange(start, nullptr)}, now,
+      Waiting waiting{arrival.body_bytes, arrival.requests, std::exchange(start, nullptr)};
+      waiting_bytes_ += BytesOf(waiting);
+      flow.waiting.Push(std::move(waiting), now,
                         {now, std::min(kAdmissionWaitMax, arrival.timeout), arrival.has_left},
                         arrival.is_patient);
-      CountWaiting(arrival.body_bytes, 1);
       ReviewSoon();
     }
   }
@@ -118,7 +119,7 @@ void RequestAdmission::Enter(const Arrival& arrival, Start start) {
 }
 
 void RequestAdmission::Leave(const Ticket& ticket, bool has_succeeded, uint64_t response_bytes,
-                             Duration other_waits) {
+                             Duration other_waits, uint32_t requests) {
   const Instant now = clock_.Now();
   const Duration latency = WaiterElapsed(ticket.started, now);
   std::optional<Duration> queueing;
@@ -128,13 +129,13 @@ void RequestAdmission::Leave(const Ticket& ticket, bool has_succeeded, uint64_t 
     MutexLock lock(mutex_);
     if (is_closed_) return;
     Flow& flow = *ticket.flow;
-    --flow.tickets;
+    flow.tickets -= requests;
     const bool is_aside = ticket.round != flow.round;
     const uint64_t bytes = is_aside ? ticket.request_bytes : ticket.bytes;
-    (is_aside ? aside_bytes_ : running_bytes_) -= bytes;
+    (is_aside ? aside_bytes_ : running_bytes_) -= requests * bytes;
     if (!is_aside) {
-      flow.window.Return(bytes, queueing);
-      flow.request_bytes -= ticket.request_bytes;
+      for (uint32_t each = 0; each < requests; ++each) flow.window.Return(bytes, queueing);
+      flow.request_bytes -= requests * ticket.request_bytes;
       flow.moved = now;
     }
     // A request may have failed because its response was too large to hold.
@@ -168,13 +169,13 @@ void RequestAdmission::Advance(Flow& flow, const Instant& now, Decisions& decisi
       shed.push_back(std::move(refused));
     });
     for (Waiting& refused : shed) {
-      CountWaiting(refused.body_bytes, -1);
+      waiting_bytes_ -= BytesOf(refused);
       decisions.emplace_back(std::move(refused.start), std::nullopt);
     }
     if (flow.waiting.empty() || !HasRoom(flow)) break;
     Waiting next = flow.waiting.PopNext(now);
-    CountWaiting(next.body_bytes, -1);
-    decisions.emplace_back(std::move(next.start), Take(flow, next.body_bytes, now));
+    waiting_bytes_ -= BytesOf(next);
+    decisions.emplace_back(std::move(next.start), Take(flow, next.body_bytes, next.requests, now));
   }
 }
 

@@ -44,10 +44,14 @@ class RequestAdmission {
   // The state of a call, besides its body and its response.
   static constexpr uint64_t kRequestOverheadBytes = 4 << 10;
 
-  // The place of a running request, which must be returned to Leave.
+  // The same while it waits in a batch.
+  static constexpr uint64_t kBatchedOverheadBytes = 512;
+
+  // The place of a running request, or one for each request of a batch. Each must be returned to
+  // Leave.
   struct Ticket {
     Flow* flow = nullptr;
-    uint64_t bytes = 0;
+    uint64_t bytes = 0;          // of each request
     uint64_t request_bytes = 0;  // without the expected response
     uint64_t round = 0;          // it has been set aside if its flow is in a later one
     Instant started;
@@ -68,6 +72,7 @@ class RequestAdmission {
     bool is_native =
         false;  // its callers answer the nodes' own throttling, so only memory limits it
     Duration timeout = Duration::max();  // until the caller's deadline
+    uint32_t requests = 1;               // of a batch, whose bodies have `body_bytes` together
   };
   using PostAfter = std::function<void(Duration, Task)>;
 
@@ -85,15 +90,19 @@ class RequestAdmission {
 
   void Enter(const Arrival& arrival, Start start);
   // The `response_bytes` of a failure are those that it had collected.
-  // `other_waits` is the part of the request's time that it has not spent in a queue.
+  // `other_waits` is the part of the request's time that it has not spent in a queue. Several
+  // `requests` of a batch may leave together, and the other arguments then describe one of them.
   void Leave(const Ticket& ticket, bool has_succeeded, uint64_t response_bytes,
-             Duration other_waits = Duration(0));
+             Duration other_waits = Duration(0), uint32_t requests = 1);
+  // Returns the bytes that may wait.
+  uint64_t bytes_max() const { return bytes_max_; }
   // Drops the waiting requests without a call of `start`, and reports nothing from then on.
   void Close();
 
  private:
   struct Waiting {
     uint64_t body_bytes = 0;
+    uint32_t requests = 1;
     Start start;
   };
   struct Flow {
@@ -118,9 +127,9 @@ class RequestAdmission {
   bool Throttles(Flow& flow, const Arrival& arrival, const Instant& now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool HasRoom(const Flow& flow) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  Ticket Take(Flow& flow, uint64_t body_bytes, const Instant& now)
+  Ticket Take(Flow& flow, uint64_t body_bytes, uint32_t requests, const Instant& now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void CountWaiting(uint64_t body_bytes, int64_t requests) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  static uint64_t BytesOf(const Waiting& waiting);
   void Adapt(Flow& flow, const Instant& now) const;
   void Advance(Flow& flow, const Instant& now, Decisions& decisions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

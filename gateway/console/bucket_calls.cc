@@ -92,7 +92,7 @@ class BucketListing final : public client::BucketSender,
 
  private:
   void Execute(data::v1::Request request, client::ResponseCallback done) override {
-    shard_.Execute(*call_, std::move(request), std::move(done));
+    shard_.Execute(*call_, call_->patience(), std::move(request), std::move(done));
   }
   // It only describes a table, which the key-value service allows to every client too.
   void CallOnTable(absl::string_view method, const std::string& /*table*/, bool /*sets_expiry*/,

@@ -39,6 +39,7 @@ struct KeyValueState {
   RequestMetrics metrics;
   std::atomic<uint64_t> unary_calls = 0;
   std::atomic<uint64_t> streams = 0;
+  std::atomic<uint64_t> call_streams = 0;  // of KeyValue.Exchange
   std::atomic<uint64_t> locks_lost = 0;
   std::atomic<uint64_t> locks_taken_over = 0;
   std::atomic<bool> is_refusing = false;
@@ -67,6 +68,10 @@ class KeyValueService : public Service {
 
   // Any number selects the shard of a worker.
   KeyValueShard& shard(size_t number) const { return *shards_[number % shards_.size()]; }
+  // Returns the shard for so many calls that may run anywhere.
+  KeyValueShard& NextShard(size_t calls);
+  std::shared_ptr<flow::ByteBudget::Reader> NewReader(const IncomingCall& incoming) const;
+  const KeyValueParts& parts() const { return parts_; }
   // Takes the time of each map update, from one thread.
   void NoteTime(int64_t time_us);
   // Refuses further calls and ends the streams, so that their clients go elsewhere.
@@ -79,7 +84,6 @@ class KeyValueService : public Service {
 
  private:
   class Handler;
-  class SharingHandler;
 
   const KeyValueParts parts_;
   std::vector<std::unique_ptr<KeyValueShard>> shards_;

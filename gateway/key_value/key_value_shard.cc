@@ -27,8 +27,8 @@ KeyValueShard::~KeyValueShard() {
   runtime_->Detach();
 }
 
-void KeyValueShard::Execute(const GatewayCall& call, data::v1::Request request,
-                            client::ResponseCallback done) {
+void KeyValueShard::Execute(const GatewayCall& call, const GatewayCall::Patience& patience,
+                            data::v1::Request request, client::ResponseCallback done) {
   if (is_closed_) return done(ShardHasClosed());
   // A response from the cache has not passed the router, and so has no incarnation.
   uint32_t incarnation = 0;
@@ -40,7 +40,7 @@ void KeyValueShard::Execute(const GatewayCall& call, data::v1::Request request,
     if (table != nullptr) incarnation = client::TableIncarnation(map.formation(), table->schema.id);
   }
   unanswered_.emplace_hint(unanswered_.end(), ++requests_, std::move(done));
-  call.Execute(path_, std::move(request),
+  call.Execute(path_, patience, std::move(request),
                [this, number = requests_, incarnation](data::v1::Response&& response) {
                  const client::TimingScope timing(response);
                  if (response.incarnation() == 0) response.set_incarnation(incarnation);

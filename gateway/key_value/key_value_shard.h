@@ -27,7 +27,8 @@ class KeyValueShard final : private client::BucketSender {
   KeyValueShard& operator=(const KeyValueShard&) = delete;
 
   // The response to a get has its table's incarnation. `done` may run before this returns.
-  void Execute(const GatewayCall& call, data::v1::Request request, client::ResponseCallback done);
+  void Execute(const GatewayCall& call, const GatewayCall::Patience& patience,
+               data::v1::Request request, client::ResponseCallback done);
   // Returns the bucket with a way to it that belongs to no call, and so checks no permission. It is
   // for a read that outlasts a call or its deadline, after ServedCall::MayContinue.
   key_value::OpenedTable Unchecked(const key_value::OpenedTable& bucket) {

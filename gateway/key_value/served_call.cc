@@ -67,20 +67,15 @@ absl::Status LibraryErrorOf(const absl::Status& refusal) {
 }  // namespace
 
 ServedCall::ServedCall(Start start, KeyValueShard& shard)
-    : start_(std::move(start)),
-      shard_(shard),
-      state_(shard.parts().state),
-      reader_(shard.parts().calls->budget(), start_.peer,
-              [call = start_.call] { call->Cancel(); }) {
+    : start_(std::move(start)), shard_(shard), state_(shard.parts().state) {
   ++(start_.kind == kStream ? state_->streams : state_->unary_calls);
 }
 
-absl::Status ServedCall::CheckMayBegin() const {
+absl::Status ServedCall::CheckMayBegin(access::CallGuard* guard) const {
   if (state_->is_refusing) return ServerIsStopping();
   if (shard_.path().cluster_version() == 0)
     return absl::UnavailableError("The server does not know the cluster yet.");
-  return start_.guard == nullptr ? absl::OkStatus()
-                                 : start_.guard->Authenticate(kDataAction).status();
+  return guard == nullptr ? absl::OkStatus() : guard->Authenticate(kDataAction).status();
 }
 
 absl::Status ServedCall::Refusal() const {
@@ -89,30 +84,44 @@ absl::Status ServedCall::Refusal() const {
         "The server has no memory left for watches and waiters. Use another, or raise its "
         "--memory.");
   }
-  return call_->IsAbandoned()
+  return call_->IsAbandoned(start_.patience)
              ? absl::DeadlineExceededError("The call has waited until its deadline.")
              : absl::ResourceExhaustedError("The server is overloaded with such calls.");
 }
 
-void ServedCall::Begin(RequestAdmission::Arrival arrival, Serve serve) {
-  const absl::Status may_begin = CheckMayBegin();
-  if (start_.kind == kStream) arrival.body_bytes += kSmallMessageBytesMax;
-  auto handler = [self = shared_from_this(), may_begin, run = std::move(serve)](
-                     std::shared_ptr<GatewayCall> call, bool is_admitted) mutable {
-    self->call_ = std::move(call);
-    if (!may_begin.ok()) return self->Finish(may_begin);
-    if (!is_admitted) return self->Finish(self->Refusal());
-    self->shard_.Post([self, now = std::move(run)]() mutable { now(self); });
+void ServedCall::Begin(Batch batch, std::shared_ptr<access::CallGuard> guard, Task on_started) {
+  const ServedCall& first = *batch.calls.front().first;
+  KeyValueShard& shard = first.shard_;
+  const Kind kind = first.start_.kind;
+  const absl::Status may_begin = first.CheckMayBegin(guard.get());
+  RequestAdmission::Arrival& arrival = batch.arrival;
+  arrival.requests = static_cast<uint32_t>(batch.calls.size());
+  arrival.timeout = Duration(0);
+  for (const auto& [each, serve] : batch.calls)
+    arrival.timeout = std::max(arrival.timeout, each->start_.patience.timeout);
+  if (arrival.requests == 1) arrival.has_left = first.start_.patience.has_left;
+  if (kind == kStream) arrival.body_bytes += kSmallMessageBytesMax;
+  auto handler = [&shard, may_begin, calls = std::move(batch.calls), then = std::move(on_started)](
+                     const std::shared_ptr<GatewayCall>& call, bool is_admitted) mutable {
+    for (const auto& [each, serve] : calls) each->call_ = call;
+    if (may_begin.ok() && is_admitted) {
+      return shard.Post([admitted = std::move(calls), last = std::move(then)]() mutable {
+        for (auto& [each, serve] : admitted) std::exchange(serve, nullptr)(each);
+        if (last) std::move(last)();
+      });
+    }
+    for (const auto& [each, serve] : calls)
+      each->Finish(may_begin.ok() ? each->Refusal() : may_begin);
+    if (then) std::move(then)();
   };
-  GatewayCall::Run(
-      shard_.parts().calls,
-      {.protocol = "kv",
-       .arrival = std::move(arrival),
-       .identity = {.guard = start_.guard},
-       .policy = start_.kind == kStream ? CallPolicy::kLasting : CallPolicy::kThrottled,
-       .is_read = start_.kind != kWrite,
-       .is_queued = may_begin.ok()},
-      shard_.path().executor(), std::move(handler));
+  GatewayCall::Run(shard.parts().calls,
+                   {.protocol = "kv",
+                    .arrival = std::move(arrival),
+                    .identity = {.guard = std::move(guard)},
+                    .policy = kind == kStream ? CallPolicy::kLasting : CallPolicy::kThrottled,
+                    .is_read = kind != kWrite,
+                    .is_queued = may_begin.ok()},
+                   shard.path().executor(), std::move(handler));
 }
 
 // All servers must compute the same id, so the formula may not change.
@@ -125,8 +134,8 @@ void ServedCall::SetId(absl::string_view identity, uint32_t attempt, bool is_bat
 }
 
 std::string ServedCall::Identity() const {
-  if (start_.guard == nullptr) return "trusted";
-  const absl::StatusOr<access::CallerPtr> caller = start_.guard->Authenticate("");
+  if (guard() == nullptr) return "trusted";
+  const absl::StatusOr<access::CallerPtr> caller = guard()->Authenticate("");
   return caller.ok() ? (*caller)->identity().SerializeAsString() : "";
 }
 
@@ -140,7 +149,7 @@ void ServedCall::NameWrite(data::v1::Request& write) {
 void ServedCall::Execute(data::v1::Request request, client::ResponseCallback done) {
   if (id_.attempt != 0 && serving::TableAccessOf(request) == serving::TableAccess::kWrite)
     NameWrite(request);
-  shard_.Execute(*call_, std::move(request), std::move(done));
+  shard_.Execute(*call_, start_.patience, std::move(request), std::move(done));
 }
 
 key_value::OpenedTable ServedCall::Table(absl::string_view name) {
@@ -166,8 +175,8 @@ void ServedCall::OpenBucket(absl::string_view name, Opened then) {
 absl::StatusOr<access::AuditEvent> ServedCall::AuthorizeChange(absl::string_view method,
                                                                const std::string& table,
                                                                bool sets_expiry) const {
-  access::Authorizer& authorizer = start_.guard->authorizer();
-  ASSIGN_OR_RETURN(const access::CallerPtr caller, start_.guard->Authenticate(kDataAction));
+  access::Authorizer& authorizer = guard()->authorizer();
+  ASSIGN_OR_RETURN(const access::CallerPtr caller, guard()->Authenticate(kDataAction));
   const access::AuditEvent event{.caller = caller,
                                  .action = absl::StrCat("dynamodb:", method),
                                  .resource = access::TableResource(table)};
@@ -182,10 +191,10 @@ void ServedCall::CallOnTable(absl::string_view method, const std::string& table,
                              const google::protobuf::MessageLite& request,
                              Callback<coordinator::v1::TableResponse> done) {
   using Answer = absl::StatusOr<coordinator::v1::TableResponse>;
-  if (start_.guard != nullptr && method != "DescribeTable") {
+  if (guard() != nullptr && method != "DescribeTable") {
     absl::StatusOr<access::AuditEvent> event = AuthorizeChange(method, table, sets_expiry);
     if (!event.ok()) return done(LibraryErrorOf(event.status()));
-    done = [&trail = start_.guard->authorizer().trail(), own = runtime().shared_from_this(),
+    done = [&trail = guard()->authorizer().trail(), own = runtime().shared_from_this(),
             change = *std::move(event), reply = std::move(done)](const Answer& answer) mutable {
       change.SetError(answer.status());
       trail.RecordChange(change, [own, answer, later = std::move(reply)]() mutable {
@@ -204,9 +213,10 @@ void ServedCall::Reply(const google::protobuf::MessageLite& response, absl::Stat
   if (outcome != absl::StatusCode::kOk) Count(outcome);
   const size_t bytes = response.ByteSizeLong();
   if (bytes > kSmallMessageBytesMax) {
-    if (!reader_.MakeRoom())
+    if (!start_.reader->MakeRoom())
       return End(absl::ResourceExhaustedError("Too many answers wait to be read."));
-    reader_.Set(bytes);
+    has_unread_ = !start_.is_shared;
+    if (has_unread_) start_.reader->Set(bytes);
   }
   start_.call->Send(response.SerializeAsString());
   End(absl::OkStatus(), bytes);
@@ -221,22 +231,27 @@ void ServedCall::End(const absl::Status& status, uint64_t response_bytes) {
   if (std::exchange(has_ended_, true)) return;
   const std::string error = status.ok() ? "" : absl::StatusCodeToString(status.code());
   call_->End({TableResultOfCode(status.code()), response_bytes, error});
-  Count(status.code());
+  CountForService(status.code());
   start_.call->Finish(status);
   if (on_end_) runtime().Post([self = shared_from_this()] { self->RunOnEnd(); });
 }
 
-// A stream counts with its first message.
+void ServedCall::CountForService(absl::StatusCode code) {
+  if (!std::exchange(is_counted_, true))
+    state_->metrics.Record(start_.kind, static_cast<size_t>(code), call_->Elapsed());
+}
+
+// A stream counts with its first message, and a commit before it reports a failure. Neither is ever
+// in a batch with others.
 void ServedCall::Count(absl::StatusCode code) {
-  if (std::exchange(is_counted_, true)) return;
-  state_->metrics.Record(start_.kind, static_cast<size_t>(code), call_->Elapsed());
+  CountForService(code);
   call_->Count({.result = TableResultOfCode(code)});
 }
 
 bool ServedCall::Send(const google::protobuf::MessageLite& message) {
   if (has_ended_) return false;
   std::string bytes = message.SerializeAsString();
-  if (bytes.size() > kSmallMessageBytesMax) has_unread_ = true;
+  if (bytes.size() > kSmallMessageBytesMax && !start_.is_shared) has_unread_ = true;
   last_sent_ = runtime().clock().Now();
   Count(absl::StatusCode::kOk);
   const bool is_queued = start_.call->Send(std::move(bytes));
@@ -249,7 +264,7 @@ void ServedCall::CountUnread() {
   if (!has_unread_) return;
   MutexLock lock(unread_mutex_);
   const uint64_t bytes = start_.call->queued_bytes();
-  reader_.Set(bytes > kSmallMessageBytesMax ? bytes : 0);
+  start_.reader->Set(bytes > kSmallMessageBytesMax ? bytes : 0);
 }
 
 bool ServedCall::MaySend() {
@@ -258,7 +273,7 @@ bool ServedCall::MaySend() {
     if (start_.call->queued_bytes() != 0) return false;
   }
   if (awaits_room_) return false;
-  if (reader_.MakeRoom()) return true;
+  if (start_.reader->MakeRoom()) return true;
   awaits_room_ = true;
   runtime().executor().PostAfter(kRoomPause, [self = shared_from_this()] {
     self->awaits_room_ = false;
@@ -272,8 +287,8 @@ bool ServedCall::IsHeartbeatDue() const {
 }
 
 absl::Status ServedCall::AuthorizeSharedRead(const data::v1::Request& read, bool reveals) {
-  if (start_.guard == nullptr) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const access::CallerPtr caller, start_.guard->Authenticate(kDataAction));
+  if (guard() == nullptr) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const access::CallerPtr caller, guard()->Authenticate(kDataAction));
   if (std::exchange(verified_reader_, caller) == caller && !reveals) return absl::OkStatus();
   data::v1::Request copy = read;
   return LibraryErrorOf(call_->Authorize(copy));
@@ -308,7 +323,7 @@ void ServedCall::NoteSendIdle() {
 
 void ServedCall::NoteEnd() {
   --(start_.kind == kStream ? state_->streams : state_->unary_calls);
-  reader_.Set(0);
+  if (has_unread_) start_.reader->Set(0);
   if (start_.kind != kStream) return;
   shard_.Post([self = shared_from_this()] { self->End(absl::CancelledError()); });
 }

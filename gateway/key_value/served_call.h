@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/key_value/open_table.h"
 #include "gateway/calls/call_id.h"
@@ -28,15 +29,23 @@ class ServedCall final : public client::BucketSender,
   using Serve = absl::AnyInvocable<void(const std::shared_ptr<ServedCall>&)>;
   struct Start {
     std::shared_ptr<Call> call;
-    std::string peer;
-    std::shared_ptr<access::CallGuard> guard;  // null if the caller is trusted
+    std::shared_ptr<flow::ByteBudget::Reader> reader;  // of the gRPC stream that carries the call
+    bool is_shared = false;  // that stream carries other calls too, and counts the unread bytes
     Kind kind = kRead;
+    GatewayCall::Patience patience = {};
+  };
+  // Calls of one method, table and shard, which are admitted together.
+  struct Batch {
+    std::vector<std::pair<std::shared_ptr<ServedCall>, Serve>> calls = {};
+    RequestAdmission::Arrival arrival;
   };
 
   ServedCall(Start start, KeyValueShard& shard);
 
-  // Runs `serve` on the shard's executor once the call may start, or ends the call.
-  void Begin(RequestAdmission::Arrival arrival, Serve serve);
+  // Runs each Serve on the shard's executor once the batch may start, or ends its calls. Then it
+  // runs `on_started`. `guard` is null if the caller is trusted.
+  static void Begin(Batch batch, std::shared_ptr<access::CallGuard> guard,
+                    Task on_started = nullptr);
   // Makes the writes of a request with a call id apply once. The writes of a batch are independent.
   // Otherwise each write follows a failed one, and at most one applies.
   template <typename Request>
@@ -44,7 +53,11 @@ class ServedCall final : public client::BucketSender,
     if (request.call().id().empty()) return;
     const uint32_t attempt = request.call().attempt();
     request.mutable_call()->clear_attempt();
-    SetId(request.SerializeAsString() + request.GetTypeName(), attempt, is_batch);
+    static const std::string& type = *new std::string(request.GetTypeName());
+    std::string identity;
+    identity.reserve(request.ByteSizeLong() + type.size());
+    request.AppendToString(&identity);
+    SetId(identity.append(type), attempt, is_batch);
   }
   // Returns a table without checking it. It keeps the call alive.
   key_value::OpenedTable Table(absl::string_view name);
@@ -95,7 +108,9 @@ class ServedCall final : public client::BucketSender,
   key_value::Runtime& runtime() const { return shard_.runtime(); }
 
  private:
-  absl::Status CheckMayBegin() const;
+  absl::Status CheckMayBegin(access::CallGuard* guard) const;
+  // Returns null if the caller is trusted.
+  access::CallGuard* guard() const { return call_->identity().guard.get(); }
   void SetId(absl::string_view identity, uint32_t attempt, bool is_batch);
   void NameWrite(data::v1::Request& write);
   absl::Status AuthorizeSharedRead(const data::v1::Request& read, bool reveals);
@@ -105,16 +120,16 @@ class ServedCall final : public client::BucketSender,
   void CountUnread();
   void End(const absl::Status& status, uint64_t response_bytes = 0);
   absl::Status Refusal() const;
+  void CountForService(absl::StatusCode code);
   void Count(absl::StatusCode code);
   void RunOnEnd();
 
   const Start start_;
   KeyValueShard& shard_;
   const std::shared_ptr<KeyValueState> state_;
-  std::shared_ptr<GatewayCall> call_;  // null until it is admitted or refused
-  flow::ByteBudget::Reader reader_;
-  Mutex unread_mutex_;                    // orders the counts of `reader_`
-  std::atomic<bool> has_unread_ = false;  // `reader_` has ever counted any
+  std::shared_ptr<GatewayCall> call_;     // null until it is admitted or refused
+  Mutex unread_mutex_;                    // orders the counts of the reader
+  std::atomic<bool> has_unread_ = false;  // the reader has ever counted any for this call
 
   CallId id_;
   bool is_batch_ = false;

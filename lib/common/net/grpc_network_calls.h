@@ -412,6 +412,7 @@ class ServerCall : public GrpcCall, private ReadTurns::Reader {
 
   // Other calls come from the cluster's own servers, or are streams that always read.
   static bool HasOneRequest(std::string_view method) {
+    if (method == "/ringleader.kv.v1.KeyValue/Exchange") return false;
     return method.starts_with("/ringleader.kv.v1.KeyValue/") ||
            method == "/ringleader.data.v1.Data/Execute";
   }
