@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/protocol/cache_frames.h"
+#include "client/protocol/printable_name.h"
 #include "common/net/coordinator_calls.h"
 #include "coordinator/metadata/server_labels.h"
 #include "ringleader/coordinator/v1/cache_clients.pb.h"
@@ -23,8 +23,7 @@ constexpr uint32_t kListedClientsDefault = 20;
 constexpr uint32_t kListedClientsMax = 5000;
 
 bool IsClientName(const std::string& name) {
-  return !name.empty() && name.size() <= client::kClientNameBytesMax &&
-         std::ranges::all_of(name, absl::ascii_isprint);
+  return !name.empty() && name == client::PrintableName(name, client::kClientNameBytesMax);
 }
 
 void AddHolder(const cache::v1::Holder& row, cache::v1::Holder& sum) {

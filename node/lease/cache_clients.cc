@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/protocol/cache_frames.h"
+#include "client/protocol/printable_name.h"
 #include "common/base/logging.h"
 #include "node/lease/delay_record.h"
 #include "ringleader/cache/v1/cache.pb.h"
@@ -22,13 +22,6 @@ constexpr int kOutlierFactor = 8;
 constexpr size_t kWitnessesEnough = 32;
 // Without a recent wait for any other client, a slow node looks like a slow client.
 constexpr double kUnwitnessedIncidents = 10;
-
-std::string PrintableName(const std::string& given) {
-  std::string name = given.substr(0, client::kClientNameBytesMax);
-  std::ranges::replace_if(
-      name, [](unsigned char letter) { return !absl::ascii_isprint(letter); }, '?');
-  return name;
-}
 
 Duration UpperMedian(std::vector<Duration> spans) {
   std::ranges::sort(spans);
@@ -75,7 +68,7 @@ void CacheClients::Opened(CacheSessionId session, const CacheCallerOrigin& origi
                           const cache::v1::Open& open) {
   auto fresh = std::make_shared<Client>();
   fresh->id = absl::StrCat(absl::Hex(open.client(), absl::kZeroPad16));
-  fresh->name = PrintableName(open.name());
+  fresh->name = client::PrintableName(open.name(), client::kClientNameBytesMax);
   fresh->origin = origin;
   fresh->first_seen = clock_.Now().raw;
   // The watchers behind a gateway would poll without leases.

@@ -8,6 +8,7 @@
 #include "client/calls/client_request.h"
 #include "client/calls/errors.h"
 #include "client/key_value/opened_table.h"
+#include "client/protocol/printable_name.h"
 #include "client/table/error_hints.h"
 #include "common/probes/mutants.h"
 
@@ -27,13 +28,6 @@ absl::Status CheckLockOptions(absl::string_view name, const LockOptions& options
   if (!(options.clock_drift >= 0 && options.clock_drift <= 0.5))
     return MakeError(ErrorKind::kValidation, "clock_drift must be between 0 and 0.5");
   return absl::OkStatus();
-}
-
-std::string PrintableName(std::string name) {
-  name.resize(std::min(name.size(), client::kClientNameBytesMax));
-  std::ranges::replace_if(
-      name, [](char each) { return each < ' ' || each > '~'; }, '?');
-  return name;
 }
 
 absl::Status ReasonToWait(const LockRecord& lock, size_t ahead) {
@@ -127,7 +121,7 @@ void LockClaim::Start() {
   if (remote_.has_value()) waiter = remote_->waiter;
   if (waiter.id == 0) waiter.id = id_;
   if (waiter.client.empty()) waiter.client = client::DefaultClientName();
-  client_ = waiter.client = PrintableName(waiter.client);
+  client_ = waiter.client = client::PrintableName(waiter.client, client::kClientNameBytesMax);
   queue_ = std::make_shared<LockQueue>(*runtime_, table_, name_, waiter, [this] { DecideSoon(); });
   queue_->Look();
   ReadItem();

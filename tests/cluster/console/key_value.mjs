@@ -95,12 +95,16 @@ export function testKeyValue() {
     await shows(page, "#lock-list", "No lock is held.");
     const claims = [];
     try {
-      for (const name of ["zoe@web1", "max@web2", "ada@web3"]) {
+      // A name keeps its letters and loses its control characters. Its cut at 128 bytes splits no character.
+      const names = [["Jürgen@büro"], ["max@web2"],
+        [`a\x1b\u009b\u202e!${"ü".repeat(70)}`, `a???!${"ü".repeat(61)}since`]];
+      for (const [name, shown = name] of names) {
         claims.push(claim(name));
-        await shows(page, "#lock-list", name);
+        await shows(page, "#lock-list", shown);
       }
+      assert.match(control("locks", "list"), /Jürgen@büro/);
       assert.deepEqual(await column(page, "#lock-list", "Lock"), [MARKUP]);
-      await shows(page, "#lock-list tr", /heldzoe@web1since.*max@web2since.*ada@web3since/);
+      await shows(page, "#lock-list tr", /heldJürgen@bürosince.*max@web2since.*üsince/);
       await picture(page, "locks");
       claims[0].stdin.end();
       await shows(page, "#lock-list td[data-title=Holder]", "max@web2");
