@@ -1,7 +1,7 @@
 // The one notation in which the console shows and reads a value. It is JSON, with <<"a", "b">> for a set and
 // base64:AQI= for a binary value. Numbers stay text, which keeps all 38 digits.
 
-import { INVISIBLE, RIGHT_TO_LEFT, storedNotation } from "./text.js";
+import { inPassages, INVISIBLE, RIGHT_TO_LEFT, storedNotation } from "./text.js";
 
 /** @typedef {import("./items.js").Value} Value */
 
@@ -37,8 +37,8 @@ export const editableValue = (value) =>
   formatValue(value).replace(TOKEN, (token) => (RIGHT_TO_LEFT.test(token) ? `${token}\u200e` : token));
 
 /** Returns the lines of indented JSON, with its invisible characters escaped. @param {unknown} json */
-export const jsonLines = (json) => JSON.stringify(json, null, 2).replace(INVISIBLE, escaped).split("\n")
-  .flatMap((line) => [line.slice(0, line.search(/\S/)), storedNotation(line.trimStart()), "\n"]);
+export const jsonLines = (json) => inPassages(JSON.stringify(json, null, 2).replace(INVISIBLE, escaped).split("\n")
+  .flatMap((line) => [line.slice(0, line.search(/\S/)), storedNotation(line.trimStart()), "\n"]));
 
 /** @param {Value[]} members @returns {Value} */
 function setOf(members) {
