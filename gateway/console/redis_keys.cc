@@ -21,6 +21,7 @@ namespace ringleader::console {
 namespace {
 
 constexpr uint32_t kListedKeysMax = 100;
+constexpr uint32_t kLongListKeysMax = 1000;
 constexpr size_t kShownElementsMax = 200;
 constexpr size_t kShownBytesMax = 4096;  // of a string, and of each element
 constexpr size_t kShownPageBytesMax = 8 << 20;
@@ -31,6 +32,7 @@ struct RedisRead {
   int database = 0;
   std::optional<std::string> key;  // nothing: a scan
   std::string start;
+  bool is_long = false;
 };
 
 std::optional<RedisRead> ParseRedisRead(const std::string& body) {
@@ -43,6 +45,7 @@ std::optional<RedisRead> ParseRedisRead(const std::string& body) {
   if (database < 0 || database >= redis::kDatabases) return std::nullopt;
   RedisRead read;
   read.database = static_cast<int>(database);
+  read.is_long = fields["isLong"].bool_value();
   if (fields.contains("key") &&
       !absl::Base64Unescape(fields["key"].string_value(), &read.key.emplace()))
     return std::nullopt;
@@ -86,7 +89,7 @@ data::v1::Request RequestOf(const RedisRead& read) {
     return request;
   }
   data::v1::Scan& scan = *request.mutable_scan();
-  scan.set_limit(kListedKeysMax);
+  scan.set_limit(read.is_long ? kLongListKeysMax : kListedKeysMax);
   scan.mutable_expressions()->set_projection(redis::kSummaryProjection);
   scan.set_exclusive_start_key(read.start);
   return request;

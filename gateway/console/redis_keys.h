@@ -2,7 +2,7 @@
 // member:
 //
 //   "start"  lists the next keys, from the "next" of an earlier response; like SCAN, it needs
-//            ringleader:RedisRead on all keys
+//            ringleader:RedisRead on all keys. It lists up to 100, or 1,000 with "isLong": true
 //   "key"    returns the beginning of one value; it needs ringleader:RedisRead on that key
 //
 // Keys, values and positions are in base64, because they may hold any bytes. Thread-safe.

@@ -12,7 +12,8 @@ import { decodeBytes, storedText } from "./text.js";
 const REFRESH_MS_PER_CALL = 5000;
 const DATABASES = 16;
 const PAGE_KEYS_MIN = 50;
-const CALLS_PER_PAGE_MAX = 20; // The prefix can empty a response. One click follows so many of them.
+const SPARSE_MATCHES_PER_CALL = 5;
+const CALLS_PER_PAGE_MAX = 100; // Keys have no order, so a search for a prefix examines them all, 1,000 in a call.
 
 const database = find("redis-database", HTMLSelectElement);
 const prefix = find("redis-prefix", HTMLInputElement);
@@ -68,8 +69,10 @@ async function showKeys() {
   let next = start;
   let calls = 0;
   do {
+    // Short responses keep a page near its size while many keys match.
+    const isLong = Boolean(wanted) && keys.length < calls * SPARSE_MATCHES_PER_CALL;
     /** @type {{keys: Key[], next: string}} */
-    const page = await readRedis({ database: number, start: next });
+    const page = await readRedis({ database: number, start: next, isLong });
     keys.push(...page.keys.filter(({ key }) => decodeBytes(key).startsWith(wanted)));
     next = page.next;
   } while (++calls < CALLS_PER_PAGE_MAX && next && keys.length < PAGE_KEYS_MIN);
