@@ -35,6 +35,7 @@ void WriteCoordinators(const meta::StatusResponse& status, JsonWriter& json) {
   for (const meta::Coordinator& each : status.coordinators()) {
     json.Object().Raw("id", absl::StrCat(each.id() - 1));  // as in the option --id
     json.Text("name", each.name()).Text("address", each.address()).Text("version", each.version());
+    json.Boolean("votes", each.membership() == meta::Coordinator::MEMBERSHIP_VOTER);
     json.Boolean("leader", each.leader()).Boolean("alive", each.alive()).End();
   }
   json.End();

@@ -35,24 +35,46 @@ const usageColumns = (isKnown) => [
 /** @param {string} kind @param {{id: number, name: string}} server */
 const serverLabel = (kind, { id, name }) => (name ? `${name} (id ${id})` : `${kind} ${id}`);
 
+/**
+ * Returns the kinds of servers that are all counted as up, but tolerate fewer failures than their number allows. The
+ * tolerance falls as soon as a server stops replicating, while the server counts as up for another 10 s.
+ * @param {Cluster} cluster
+ */
+function laggingKinds({ tolerance, coordinators, nodes, partitions }) {
+  const voters = {
+    coordinators: coordinators.filter((each) => each.votes).length,
+    nodes: partitions.reduce((least, each) => Math.min(least, each.voters.length), partitions[0]?.voters.length ?? 0),
+  };
+  return /** @type {const} */ (["nodes", "coordinators"]).filter((kind) => tolerance &&
+    { nodes, coordinators }[kind].every((each) => each.alive) && tolerance[kind] < Math.floor((voters[kind] - 1) / 2));
+}
+
+/** @param {Cluster} cluster */
+const alarmsOf = (cluster) => cluster.alarms.map((text) => alarm(text));
+
 /** @param {Cluster} cluster @returns {[text: string, tone: string]} */
-function statusOf({ alarms, warnings, partitions, hasStatus }) {
+function statusOf(cluster) {
+  const { alarms, warnings, partitions, hasStatus } = cluster;
   if (alarms.length) return [formatCount(alarms.length, "alarm"), "bad"];
   if (!hasStatus) return ["Unknown", "warn"];
   if (partitions.length === 0 || partitions.some(({ state }) => state === "no quorum")) return ["Not serving", "bad"];
+  if (laggingKinds(cluster).length > 0) return ["Degraded", "warn"];
   return warnings.length ? [formatCount(warnings.length, "warning"), "warn"] : ["Healthy", "good"];
 }
 
 /** @param {Cluster} cluster */
 function showTiles(cluster) {
-  const { nodes, coordinators, partitions, hasStatus, tolerance } = cluster;
+  const { nodes, partitions, hasStatus, tolerance } = cluster;
   const tile = (/** @type {string} */ title, /** @type {string} */ value, tone = "") =>
     element("div", "card", element("span", "muted", title), element("strong", tone, value));
   const known = (/** @type {string} */ value) => (hasStatus ? value : "–");
-  /** @param {string} title @param {{alive: boolean}[]} all @param {number} [tolerated] */
-  function serverTile(title, all, tolerated) {
-    const view = tile(title, known(`${all.filter((each) => each.alive).length} of ${all.length}`));
-    if (hasStatus && tolerated !== undefined) view.append(note(`${formatCount(tolerated, "more failure")} tolerated`));
+  /** @param {string} title @param {"nodes" | "coordinators"} kind */
+  function serverTile(title, kind) {
+    const up = `${cluster[kind].filter((each) => each.alive).length} of ${cluster[kind].length}`;
+    const isInDoubt = hasStatus && laggingKinds(cluster).includes(kind);
+    const view = isInDoubt ? tile(title, `At most ${up}`, "warn") : tile(title, known(up));
+    if (hasStatus && tolerance) view.append(note(`${formatCount(tolerance[kind], "more failure")} tolerated`));
+    if (isInDoubt) view.append(note("One has just failed, or is catching up."));
     return view;
   }
   const healthy = partitions.filter((partition) => partition.state === "healthy").length;
@@ -60,8 +82,8 @@ function showTiles(cluster) {
     ? formatNumber(nodes.reduce((sum, node) => sum + loadOf(node), 0)) : "–";
   fill("tiles",
     tile("Status", ...statusOf(cluster)),
-    serverTile("Nodes up", nodes, tolerance?.nodes),
-    serverTile("Coordinators up", coordinators, tolerance?.coordinators),
+    serverTile("Nodes up", "nodes"),
+    serverTile("Coordinators up", "coordinators"),
     tile("Healthy partitions", known(`${formatNumber(healthy)} of ${formatNumber(partitions.length)}`)),
     tile("Requests/s at nodes", known(load)),
     tile("Flushed data, all replicas", known(formatSize(nodes.reduce((sum, node) => sum + node.bytes, 0)))));
@@ -87,7 +109,7 @@ function showRoundTrips({ roundTrips }) {
 function showOverview(cluster) {
   const count = (/** @type {(partition: Partition) => boolean} */ matches) =>
     formatNumber(cluster.partitions.filter(matches).length);
-  fill("alarms", ...cluster.alarms.map((text) => alarm(text)), ...cluster.warnings.map((text) => alarm(text, "warn")));
+  fill("alarms", ...alarmsOf(cluster), ...cluster.warnings.map((text) => alarm(text, "warn")));
   showTiles(cluster);
   showRing(cluster);
   showCharts(cluster);
@@ -137,12 +159,14 @@ function showPartitions(cluster) {
   const all = arcsOf(cluster.partitions).map(({ partition, start, end }) => ({ ...partition, share: end - start }));
   const rows = all.sort((a, b) => weight(b) - weight(a)).slice(0, PARTITION_ROWS_MAX);
   const nameOf = (/** @type {number} */ id) => nodeName(cluster, id, `${id}`);
+  fill("partition-alarms", ...cluster.hasStatus ? alarmsOf(cluster) : []);
   fill("partition-list", table(rows, [
     ["Partition", (row) => row.id],
     ["State", ({ state }) => badge(state, state === "healthy" ? "good" : state === "no quorum" ? "bad" : "warn")],
     ["First token", (row) => element("code", "", row.first)],
     ["Share", (row) => `${Number((100 * row.share).toPrecision(3))}%`, "number"],
-    ["Leader", (row) => (row.leader ? swatch(nodeColor(cluster, row.leader), nodeName(cluster, row.leader)) : "–")],
+    ["Leader", (row) => (row.leader ? swatch(nodeColor(cluster, row.leader), nodeName(cluster, row.leader))
+      : cluster.hasStatus ? "–" : "unknown")],
     ["On nodes", (row) =>
       [...row.voters.map(nameOf), ...row.learners.map((id) => `${nameOf(id)} (learner)`)].join(", ")],
     ...usageColumns(isServing),
@@ -159,11 +183,20 @@ function showPartitions(cluster) {
     // Of a split before cluster version 13, only the children have the reason.
     ["Split for", ({ splitFor, lower, upper }) => splitFor || reasons.get(lower) || reasons.get(upper) || "unknown"],
   ], "No partition has been split."));
+  // This page consists of the map, which is old while the metadata leader does not answer.
+  if (!cluster.hasStatus) throw new Error(cluster.alarms.join(" "));
+}
+
+/** Drops each leader whose node is not known to be up. The map names it until another reports. @param {Cluster} read */
+function withLiveLeaders(read) {
+  const alive = new Set(read.nodes.filter((node) => node.alive).map((node) => node.id));
+  const partitions = read.partitions.map((each) => (alive.has(each.leader) ? each : { ...each, leader: 0 }));
+  return { ...read, partitions };
 }
 
 /** @param {(cluster: Cluster) => void} show */
 const reading = (show) => async () => {
-  show(lastRead = await describeCluster());
+  show(lastRead = withLiveLeaders(await describeCluster()));
   return pauseAfter(lastRead);
 };
 

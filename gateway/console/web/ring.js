@@ -122,7 +122,8 @@ function describePointedArc() {
   const moves = arcs.filter((each) => each.partition.moving).length;
   const [title, ...lines] = partition ? [
     `Partition ${partition.id}`,
-    partition.leader ? `Led by ${nodeName(shown, partition.leader, `node ${partition.leader}`)}` : "No leader",
+    partition.leader ? `Led by ${nodeName(shown, partition.leader, `node ${partition.leader}`)}`
+      : shown?.hasStatus ? "No leader" : "Leader unknown",
     `On nodes ${[...partition.voters, ...partition.learners].map((id) => nodeName(shown, id, `${id}`)).join(", ")}`,
     `Flushed: ${formatSize(partition.bytes)}`,
     `Requests/s: ${isServing(partition) ? formatNumber(loadOf(partition)) : "–"}`,
