@@ -1,5 +1,7 @@
 // Calls the coordinator that served the page. After a login, every call carries a Signature Version 4.
 
+import { explainError } from "./error_text.js";
+
 /**
  * The answer of /console/cluster, which cluster_json.cc writes. Rates are per second.
  * @typedef {{bytes: number, reads: number, writes: number}} Usage
@@ -15,7 +17,7 @@
  * @property {string[]} alarms
  * @property {string[]} warnings About backups, jobs and clocks.
  * @property {{id: number, name: string, address: string, version: string, leader: boolean,
- *   alive: boolean}[]} coordinators
+ *   alive: boolean, votes: boolean}[]} coordinators
  * @property {{from: string, to: string, ms: number, slowMs: number, fault: string}[]} roundTrips
  * @property {{name: string, version: string, alive: boolean, trouble: string, connections: number,
  *   requests: number}[]} gateways
@@ -51,11 +53,12 @@ let serverClockAheadMs = 0;
 export class ApiError extends Error {
   /** @param {string} type such as AccessDeniedException @param {string} message */
   constructor(type, message) {
-    const words = type.replace(/Exception$/, "").replace(/(?<=[a-z])[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
-    super(message.startsWith(words) ? message : `${words === "Validation" ? "Invalid request" : words}: ${message}`);
+    super(explainError(type, message));
     this.type = type;
-    /** Repeating the call cannot help. */
-    this.isRefusal = /AccessDenied|Signature|UnrecognizedClient|ExpiredToken|MissingAuthentication/.test(type);
+    /** The user's policies forbid this call, but may allow others. */
+    this.isDenial = /AccessDenied/.test(type);
+    /** Repeating the call cannot help, because it is denied or the user's keys are not accepted. */
+    this.isRefusal = this.isDenial || /Signature|UnrecognizedClient|ExpiredToken|MissingAuthentication/.test(type);
   }
 }
 

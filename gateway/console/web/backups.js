@@ -1,10 +1,11 @@
 // The Backups page: alarms, histories, backups and schedules.
 
-import { ACCOUNT_ARN, describeCluster, dynamodb, jobCall, listTables } from "./api.js";
+import { ACCOUNT_ARN, describeCluster, dynamodb, jobCall } from "./api.js";
 import { alarm, badge, element, fill, find, formatSize, note, prose, table } from "./dom.js";
-import { ask, askToDelete, button, field, input, offer, reporting } from "./forms.js";
+import { ask, askToDelete, button, field, input, offer, reporting, resourceName } from "./forms.js";
 import { createSchedule, enumText, scheduleTable } from "./jobs.js";
-import { fillIfAllowed, ifAllowed, keepFresh } from "./page.js";
+import { fillIfAllowed, keepFresh } from "./page.js";
+import { tableNamesFor } from "./table_names.js";
 
 /**
  * Backup of coordinator.proto. Times are microseconds since 1970.
@@ -68,7 +69,7 @@ const problemOf = ({ failure, inexact }) => prose(failure + inexact.map((span) =
 function askToRestore(backup, title, restore, ...content) {
   const target = input({ required: true, value: `${backup.table.name}-restored` });
   const after = () => { location.hash = `tables/${target.value}`; };
-  ask({ title, submit: "Restore", action: () => restore(target.value), after },
+  ask({ title, submit: "Restore", action: () => restore(resourceName(target, "table")), after },
     ...content, field("New table", target));
 }
 
@@ -153,7 +154,7 @@ const backupTable = (backups) => table(backups, [
 
 /** @type {() => Promise<void>} */
 const showBackups = keepFresh("backups", async () => {
-  tableNames = await ifAllowed("ListTables", listTables) ?? [linkedTable ?? tableChoice.value].filter(Boolean);
+  tableNames = await tableNamesFor("backups") ?? [linkedTable ?? tableChoice.value].filter(Boolean);
   offer(tableChoice, "Choose a table…", tableNames, linkedTable);
   linkedTable = undefined;
   // The warnings come first, because they explain a location that cannot be listed.
@@ -188,7 +189,7 @@ find("create-schedule", HTMLButtonElement).onclick =
   reporting(() => createSchedule(tableNames, tableChoice.value, showNewSchedule));
 
 find("backup-form", HTMLFormElement).onsubmit = reporting(async () => {
-  await dynamodb("CreateBackup", { TableName: tableChoice.value, BackupName: nameInput.value });
+  await dynamodb("CreateBackup", { TableName: tableChoice.value, BackupName: resourceName(nameInput, "backup") });
   nameInput.value = "";
   await showBackups();
 });

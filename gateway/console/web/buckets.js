@@ -1,10 +1,11 @@
 // The Buckets page, which shows keys and values as text. client/key_value/bucket_items.h has their format.
 
-import { ApiError, describeTable, dynamodb, itemCall, listTables, serverTimeMs } from "./api.js";
+import { ApiError, describeTable, dynamodb, itemCall, serverTimeMs } from "./api.js";
 import { element, fill, find, formatTime, note, table } from "./dom.js";
 import { button, offer, Pager, reporting } from "./forms.js";
-import { formatValue } from "./notation.js";
+import { formatValue, isSame } from "./notation.js";
 import { ifAllowed, keepFresh, rememberSettings } from "./page.js";
+import { tableNamesFor } from "./table_names.js";
 import { decodeBytes, storedNotation, storedText } from "./text.js";
 
 /** @typedef {import("./items.js").Item} Item @typedef {import("./tables.js").Table} Table */
@@ -32,6 +33,8 @@ let isAnyTableHidden = false;
 let position = { wanted: "", starts: [undefined] };
 /** @type {Item[]} */
 let shownItems = [];
+/** The item in the card of a value. @type {Item | undefined} */
+let drawnItem;
 
 /** Returns whether the table has the keys of a bucket, and no items or those of one. @param {Table} described */
 export async function isBucket({ TableName, TableStatus, KeySchema, AttributeDefinitions }) {
@@ -61,7 +64,9 @@ function showValue(key) {
   const item = shownItems.find((each) => each.key.S === key);
   position.key = item?.key.S;
   valueCard.hidden = !item;
-  if (!item) return;
+  // A large value takes too long to be drawn at every refresh.
+  if (!item || isSame(item, drawnItem)) return;
+  drawnItem = item;
   fill("bucket-value", element("h2", "", storedText(item.key.S ?? "")), element("pre", "", valueOf(item)));
 }
 
@@ -114,15 +119,15 @@ async function showKeys(described) {
   return reads;
 }
 
-/** A user who may not list tables can still open a bucket by its link. */
+/** Returns nothing if the user may not list the tables. */
 async function listBuckets() {
-  const names = await ifAllowed("ListTables", listTables);
+  const names = await tableNamesFor("buckets");
   await Promise.all((names ?? []).slice(0, DESCRIBED_TABLES_MAX).filter((name) => !verdicts.has(name)).map((name) =>
     describeTable(name).then(async (described) => {
       if (described.TableStatus === "ACTIVE") verdicts.set(name, await isBucket(described));
     }).catch((error) => {
-      if (!(error instanceof ApiError) || !error.isRefusal && error.type !== "ResourceNotFoundException") throw error;
-      isAnyTableHidden ||= error.isRefusal;
+      if (!(error instanceof ApiError) || !error.isDenial && error.type !== "ResourceNotFoundException") throw error;
+      isAnyTableHidden ||= error.isDenial;
       verdicts.set(name, false);
     })));
   return names?.filter((name, i) => verdicts.get(name) ?? i >= DESCRIBED_TABLES_MAX);
@@ -135,7 +140,7 @@ const refresh = keepFresh("buckets", async () => {
   offer(choice, "Choose a bucket…", buckets ?? (name ? [name] : []), name);
   if (!name) {
     fill("bucket-keys", note(
-      !buckets ? "You may not list the tables. Add a bucket's name to the address, as in #buckets/settings."
+      !buckets ? "No bucket is open. Enter the name of its table above."
         : isAnyTableHidden ? "You may not describe some tables, which may be buckets. Ask for dynamodb:DescribeTable."
           : "No bucket was found. `ringctl kv put BUCKET KEY VALUE` creates one."));
     return REFRESH_MS_PER_READ;

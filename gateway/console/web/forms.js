@@ -6,9 +6,16 @@ import { element, fill, find, focusSuccessor, messageOf, note, sentence } from "
 /** @typedef {import("./dom.js").Content} Content */
 
 const SUCCESS_SHOWN_MS = 5000;
+const DISCARD = "Discard your changes?";
+const SAVING = "The request has been sent and cannot be withdrawn.";
 
 const actionError = find("action-error", HTMLElement);
 let successTimer = 0;
+/**
+ * The dialog of `ask` that was opened last.
+ * @type {{dialog: HTMLDialogElement, isEdited: () => boolean, isSaving: () => boolean, stay: () => void} | undefined}
+ */
+let question;
 
 // The second click of a double click would repeat a quick action, or press a button of the dialog that it has opened.
 addEventListener("click", (event) => {
@@ -149,6 +156,30 @@ export function typedName({ value }) {
   return value;
 }
 
+/**
+ * Returns the typed name of a table, an index, a backup or a schedule, which all follow DynamoDB's rule.
+ * @param {HTMLInputElement} control @param {string} kind
+ */
+export function resourceName({ value }, kind) {
+  if (/^[\w.-]{3,255}$/.test(value)) return value;
+  throw new Error(`The ${kind} name "${value}" is not valid. Use 3 to 255 characters: the letters A to Z and a to z, ` +
+    "digits, underscores, hyphens and dots.");
+}
+
+/** @param {Element} part */
+const controlsIn = (part) => /** @type {HTMLInputElement[]} */ ([...part.querySelectorAll("input, select, textarea")]);
+
+/** Returns the values of the controls in a part of a form. @param {Element} part */
+export const valuesIn = (part) => controlsIn(part).map((control) => control.value);
+
+/** Reverses valuesIn. @param {Element} part @param {string[]} values */
+export function restoreValues(part, values) {
+  controlsIn(part).slice(0, values.length).forEach((control, i) => {
+    control.value = values[i];
+    control.dispatchEvent(new Event("change"));
+  });
+}
+
 /** @param {Record<string, string>} choices the text of each value @param {string} [chosen] */
 export const select = (choices, chosen) => element("select", "",
   ...Object.entries(choices).map(([value, text]) => new Option(text, value, false, value === chosen)));
@@ -194,17 +225,30 @@ export function show(title, ...content) {
   const dialog = openDialog(title, "", element("div", "stack", bar, ...content));
 }
 
-/** Makes the Escape key ask before it discards input. @param {HTMLDialogElement} dialog */
-function guardInput(dialog) {
-  const contents = () => JSON.stringify(Array.from(dialog.querySelectorAll("input, select, textarea"),
-    (control) => /** @type {HTMLInputElement} */ (control).value));
-  const opened = contents();
-  // A browser ignores every second refusal of the event `cancel`.
-  dialog.onkeydown = (event) => {
-    if (event.key !== "Escape" || contents() === opened) return;
-    event.preventDefault();
-    if (confirm("Discard your changes?")) dialog.close();
-  };
+/** Returns the open dialog of `ask` if closing it would lose input or the answer to its call. */
+const unfinished = () => (question?.dialog.open && (question.isSaving() || question.isEdited()) ? question : undefined);
+
+/** Asks before Escape discards input, and keeps a dialog open during its call. @param {Event} event */
+function guardDismissal(event) {
+  const open = unfinished();
+  if (!open) return;
+  event.preventDefault();
+  if (open.isSaving()) open.dialog.querySelector(".alarm")?.replaceChildren(`${SAVING} Wait for its answer.`);
+  else if (confirm(DISCARD)) open.dialog.close();
+}
+
+// A browser ignores every second refusal of the event `cancel`, so the key itself is refused. The key goes to the
+// window, because the focus leaves the dialog when its control is removed or disabled.
+addEventListener("keydown", (event) => event.key === "Escape" && guardDismissal(event));
+addEventListener("cancel", (event) => event.cancelable && guardDismissal(event), { capture: true });
+addEventListener("beforeunload", (event) => unfinished() && event.preventDefault());
+
+/** Asks whether to leave an unfinished dialog once the address has changed, and restores the address if not. */
+export function mayLeavePage() {
+  const open = unfinished();
+  if (!open || confirm(open.isSaving() ? `${SAVING} Leave without its answer?` : DISCARD)) return true;
+  open.stay();
+  return false;
 }
 
 /**
@@ -221,7 +265,13 @@ export function ask({ title, submit, isDestructive, success, action, after }, ..
   const form = element("form", "stack", element("h2", "", title), ...content, error,
     element("div", "bar", element("span", ""), cancel, proceed));
   const dialog = openDialog(title, "question", form);
-  if (!isDestructive) guardInput(dialog);
+  const [opened, address, state] = [JSON.stringify(valuesIn(form)), location.href, history.state];
+  if (dialog.open) {
+    question = {
+      dialog, isSaving: () => proceed.disabled, stay: () => history.pushState(state, "", address),
+      isEdited: () => !isDestructive && JSON.stringify(valuesIn(form)) !== opened,
+    };
+  }
   const middle = () => ({ left: innerWidth / 3, top: scrollY + innerHeight / 3 });
   form.onsubmit = async (event) => {
     event.preventDefault();
@@ -232,9 +282,9 @@ export function ask({ title, submit, isDestructive, success, action, after }, ..
       await action();
     } catch (cause) {
       proceed.disabled = cancel.disabled = false;
-      // The Escape key and the browser's Back can close the dialog while its call is in progress.
+      // The user may have left the page while the call was in progress.
       if (!dialog.open) return showError(cause, middle());
-      error.append(sentence(messageOf(cause) || "The page was refreshed meanwhile. Try again."));
+      error.replaceChildren(sentence(messageOf(cause) || "The page was refreshed meanwhile. Try again."));
       return proceed.focus();
     }
     dialog.close();

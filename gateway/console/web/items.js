@@ -1,14 +1,16 @@
 // The Items page, which runs scans, queries, vector searches and PartiQL statements.
 
-import { describeTable, dynamodb, isWriteStatement, listTables } from "./api.js";
+import { describeTable, dynamodb, isWriteStatement } from "./api.js";
 import { element, find, formatCount, formatTime, note, table } from "./dom.js";
 import { button, offer, Pager, reporting, show } from "./forms.js";
 import { createItem, deleteItem, editItem } from "./item_editor.js";
 import { clearCount, offerCount } from "./match_count.js";
 import { formatValue, jsonLines } from "./notation.js";
-import { ifAllowed, keepFresh } from "./page.js";
+import { ifAllowed, keepFresh, now, rememberSearch } from "./page.js";
 import { searchFields } from "./search_form.js";
 import { findSimilar, vectorIndexesOf } from "./similar.js";
+import { tableNamesFor } from "./table_names.js";
+import { indexesOf } from "./tables.js";
 import { storedNotation, storedText } from "./text.js";
 
 /**
@@ -22,8 +24,21 @@ import { storedNotation, storedText } from "./text.js";
  * @property {boolean} [isWrite]
  * @property {WeakMap<Item, number>} [scores] A vector search has a score for each item.
  */
+/**
+ * The user's last search, as the browser's history keeps it. `created` tells a table from a later one of its name.
+ * @typedef {{entries?: import("./search_form.js").Entries, created?: number, statement?: string}} Remembered
+ */
+/**
+ * @typedef {object} Visit
+ * @property {string} [name]
+ * @property {string} [index]
+ * @property {Remembered} remembered
+ * @property {boolean} [isPrepared] The first search has been chosen.
+ * @property {Table} [described] The description from which the form was built.
+ * @property {ReturnType<typeof searchFields>} [fields]
+ */
 
-const REFRESH_MS = 5000; // Only the list of tables is read again, because a search takes read capacity.
+const REFRESH_MS = 5000; // The items are not read again, because a search takes read capacity.
 const PAGE_ITEMS = 50;
 const READS_PER_PAGE_MAX = 200; // A filter drops items, so one page can need many reads.
 const COLUMNS_MAX = 40;
@@ -37,13 +52,12 @@ const run = find("run", HTMLButtonElement);
 const pager = new Pager("previous-page", "next-page");
 const searchForm = find("search-form", HTMLFormElement);
 let newestRun = 0;
-/** @type {{name?: string, index?: string}} */
-let opened = {};
-let needsForm = false;
+/** @type {Visit} */
+let opened = { remembered: {} };
 /** The page's next refresh is to run `reload`. A search of the user's takes its place. */
 let needsItems = false;
-/** When the read of the shown items began, by performance.now(). @type {number | undefined} */
-let itemsReadMs;
+/** When the read of the shown items began. @type {import("./page.js").Moment | undefined} */
+let itemsReadAt;
 /** Repeats the last search that has succeeded. @type {() => Promise<void>} */
 let reload = async () => {};
 
@@ -79,7 +93,7 @@ function itemTable(items, { described, scores }, empty) {
 
 function hideResults() {
   results.hidden = true;
-  itemsReadMs = undefined;
+  itemsReadAt = undefined;
   pager.clear();
 }
 
@@ -91,8 +105,8 @@ async function showPage(search, pages) {
   const thisRun = ++newestRun;
   const starts = pages ?? [undefined];
   const focused = document.activeElement;
-  const readAt = `read at ${formatTime(Date.now() / 1000)}`;
-  const startedMs = performance.now();
+  const started = now();
+  const readAt = `read at ${formatTime(started.time)}`;
   if (!pages) hideResults();
   let { items, next } = await search.read(starts.at(-1));
   for (let calls = 1; calls < READS_PER_PAGE_MAX && next && items.length < PAGE_ITEMS; ++calls) {
@@ -104,7 +118,7 @@ async function showPage(search, pages) {
   if (thisRun !== newestRun) return;
   if (!search.isWrite) {
     reload = () => showPage(search, starts);
-    itemsReadMs = startedMs;
+    itemsReadAt = started;
   }
   find("result-count", HTMLElement).replaceChildren(search.isWrite ? "Done" : `${formatCount(items.length, "item")} `,
     element("span", "muted", next || starts.length > 1 ? `on page ${starts.length}` : ""));
@@ -136,52 +150,89 @@ const searching = (search) => reporting(() => {
   return search();
 });
 
-/** Shows the form for scans and queries, and returns its first search. @param {Table} described */
-function openSearch(described) {
-  const fields = searchFields(described, opened.index);
-  /** @returns {Search} */
-  const chosenSearch = () => {
-    const { operation, request } = fields.read();
-    const read = async (/** @type {unknown} */ ExclusiveStartKey) => {
-      const page = await dynamodb(operation, { ...request, ExclusiveStartKey, Limit: PAGE_ITEMS });
-      return { items: page.Items, next: page.LastEvaluatedKey };
-    };
-    return { read, described };
+/** Returns the search that the form describes. @param {ReturnType<typeof searchFields>} fields @returns {Search} */
+function chosenSearch(fields) {
+  const { operation, request } = fields.read();
+  const read = async (/** @type {unknown} */ ExclusiveStartKey) => {
+    const page = await dynamodb(operation, { ...request, ExclusiveStartKey, Limit: PAGE_ITEMS });
+    return { items: page.Items, next: page.LastEvaluatedKey };
   };
+  return { read, get described() { return opened.described; } };
+}
+
+/** Shows the form for scans and queries. @param {Table} described @param {Remembered["entries"]} entries */
+function showForm(described, entries) {
+  const fields = searchFields(described, opened.index, entries);
+  Object.assign(opened, { described, fields });
   find("search-fields", HTMLElement).replaceChildren(...fields.content);
-  searchForm.onsubmit = searching(() => showPage(chosenSearch()));
+  searchForm.onsubmit = searching(() => {
+    const search = chosenSearch(fields);
+    rememberSearch({ entries: fields.entered(), created: described.CreationDateTime });
+    return showPage(search);
+  });
   offerCount(fields.read);
   find("create-item", HTMLButtonElement).onclick = reporting(() => createItem(described, showChange));
   searchForm.hidden = false;
-  return chosenSearch();
 }
+
+/** Returns the parts of a description on which the form and the buttons of an item depend. @param {Table} described */
+const shapeOf = (described) => JSON.stringify([...indexesOf(described), ...described.VectorIndexes ?? []]
+  .map((index) => ({ ...index, ItemCount: 0, IndexSizeBytes: 0 })));
 
 const selectAll = () => `SELECT * FROM "${opened.name}"${opened.index ? `."${opened.index}"` : ""}`;
 
-/** A user who may not describe the table can still run statements. @param {string} name */
-async function openTable(name) {
+/** Returns the search that the page runs when it opens. A remembered write is never repeated. */
+function firstSearch() {
+  const { name, fields, remembered: { statement: text } } = opened;
+  if (text && !isWriteStatement(text)) return () => execute(text);
+  const search = fields && chosenSearch(fields);
+  return search ? () => showPage(search) : name ? () => execute(selectAll()) : async () => {};
+}
+
+/** Makes the form follow the table's description. @param {string} name */
+async function followTable(name) {
   const described = await ifAllowed("DescribeTable", () => describeTable(name));
-  if (!described) find("partiql", HTMLDetailsElement).open = true;
-  const first = described && openSearch(described);
-  needsForm = false;
-  if (itemsReadMs === undefined) reload = () => (first ? showPage(first) : execute(selectAll()));
+  const { described: before, fields, remembered, isPrepared } = opened;
+  if (!described) {
+    // A user who may not describe the table can still run statements.
+    if (!isPrepared) find("partiql", HTMLDetailsElement).open = true;
+  } else if (!before) {
+    showForm(described, remembered.created === described.CreationDateTime ? remembered.entries : undefined);
+  } else if (before.CreationDateTime !== described.CreationDateTime) {
+    // The table has been created again, so the search and its results belong to another table.
+    forgetResults();
+    showForm(described, undefined);
+    Object.assign(opened, { remembered: {}, isPrepared: false });
+    needsItems = true;
+  } else if (shapeOf(before) !== shapeOf(described)) {
+    showForm(described, fields?.entered());
+  }
+}
+
+function forgetResults() {
+  ++newestRun;
+  hideResults();
+  clearCount();
 }
 
 keepFresh("items", async () => {
-  const names = await ifAllowed("ListTables", listTables) ?? [];
+  const visit = opened;
+  const names = await tableNamesFor("items") ?? [];
   offer(tableChoice, "Choose a table…", names, opened.name ?? "");
   tableChoice.hidden = names.length === 0;
-  const visit = opened;
-  if (needsForm && visit.name) await openTable(visit.name);
+  if (visit.name) await followTable(visit.name);
+  if (visit !== opened) return REFRESH_MS;
+  if (!visit.isPrepared && !itemsReadAt) reload = firstSearch();
+  visit.isPrepared = true;
   if (needsItems) await reload();
   if (visit === opened) needsItems = false;
   return REFRESH_MS;
 }, {
   whenAsked() {
-    needsItems ||= itemsReadMs !== undefined;
+    needsItems ||= itemsReadAt !== undefined;
     clearCount();
   },
-  requestedMs: () => itemsReadMs,
+  requestedAt: () => itemsReadAt,
 });
 
 /**
@@ -190,18 +241,21 @@ keepFresh("items", async () => {
  * @param {string} [name] @param {string} [index]
  */
 export function openItems(name, index) {
-  ++newestRun;
-  opened = { name, index };
-  needsForm = needsItems = Boolean(name);
+  /** @type {Remembered} */
+  const remembered = history.state ?? {};
+  opened = { name, index, remembered };
+  needsItems = Boolean(name || remembered.statement);
   searchForm.hidden = true;
-  hideResults();
-  clearCount();
-  find("partiql", HTMLDetailsElement).open = !name;
-  if (name) statement.value = selectAll();
+  forgetResults();
+  find("partiql", HTMLDetailsElement).open = !name || Boolean(remembered.statement);
+  statement.value = remembered.statement ?? (name ? selectAll() : statement.value);
 }
 
 tableChoice.onchange = () => { location.hash = `items/${tableChoice.value}`; };
-find("statement-form", HTMLFormElement).onsubmit = searching(() => execute(statement.value));
+find("statement-form", HTMLFormElement).onsubmit = searching(() => {
+  rememberSearch({ statement: statement.value });
+  return execute(statement.value);
+});
 statement.addEventListener("keydown", (event) => {
   if (event.key === "Enter" && (event.ctrlKey || event.metaKey) && !event.repeat) run.click();
 });

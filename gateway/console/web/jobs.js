@@ -2,7 +2,7 @@
 
 import { jobCall } from "./api.js";
 import { badge, element, fill, formatTime, link, note, prose, table } from "./dom.js";
-import { ask, button, field, input, row, select } from "./forms.js";
+import { ask, button, field, input, resourceName, row, select } from "./forms.js";
 import { ifAllowed, keepFresh } from "./page.js";
 
 /**
@@ -106,8 +106,10 @@ export function createSchedule(tableNames, chosen, after) {
   source.append(...tableNames.map((each) => new Option(each, each, false, each === chosen)));
   const name = input({ required: true, value: "scheduled" });
   const [every, keep] = [durationFields("Every", "1"), durationFields("Keep for", "14")];
-  const action = () => jobCall("ScheduleBackups",
-    { table: source.value, schedule: { name: name.value, everyS: every.seconds(), keepS: keep.seconds() } });
+  const action = () => jobCall("ScheduleBackups", {
+    table: source.value,
+    schedule: { name: resourceName(name, "schedule"), everyS: every.seconds(), keepS: keep.seconds() },
+  });
   ask({ title: "Schedule backups", submit: "Schedule", action, after },
     row(field("Back up", source), field("Schedule name", name)), every.view, keep.view,
     note("The first backup starts at once. A schedule with the same name and table is replaced."));

@@ -7,14 +7,15 @@ import { openBuckets } from "./buckets.js";
 import "./clients.js";
 import "./cluster.js";
 import { fill, find, messageOf } from "./dom.js";
-import { closeDialogs, reporting } from "./forms.js";
+import { closeDialogs, mayLeavePage, reporting } from "./forms.js";
 import { openItems } from "./items.js";
 import "./jobs.js";
 import { openLocks } from "./locks.js";
-import { openPage, watchServer } from "./page.js";
+import { openPage, rememberSearch, watchServer } from "./page.js";
 import { openRedis } from "./redis.js";
 import "./regions.js";
 import { openStream } from "./stream.js";
+import { offerTableField } from "./table_names.js";
 import { openTables } from "./tables.js";
 import "./triggers.js";
 
@@ -39,6 +40,7 @@ function navigate() {
   }
   document.title = [table, page[0].toUpperCase() + page.slice(1), "Ringleader"].filter(Boolean).join(" · ");
   closeDialogs();
+  offerTableField();
   OPENERS[page]?.(table, index, new URLSearchParams(query));
   openPage(page);
 }
@@ -47,7 +49,7 @@ function navigate() {
 function start(caller) {
   fill("caller", caller);
   find("menu", HTMLElement).hidden = false;
-  onhashchange = navigate;
+  onhashchange = () => mayLeavePage() && navigate();
   watchServer();
   navigate();
 }
@@ -63,7 +65,10 @@ login.onsubmit = reporting(async () => {
   start(caller);
 });
 // Reloading drops the keys together with everything that was read with them.
-signOut.onclick = () => location.reload();
+signOut.onclick = () => {
+  rememberSearch(null);
+  location.reload();
+};
 
 async function connect() {
   try {

@@ -4,20 +4,23 @@ import { abandonReads, AbandonedRead, ApiError, checkServer, silentServer } from
 import { fill, find, formatTime, messageOf, note, sentence } from "./dom.js";
 
 /**
+ * The start of a read: by performance.now() for its age, and in seconds since 1970 for its time of day.
+ * @typedef {{ms: number, time: number}} Moment
+ */
+/**
  * @typedef {object} Hooks
  * @property {() => void} [whenOld] Withdraws what must not stay on an old page.
  * @property {() => void} [whenAsked] Makes the next read include the content that is read only on request.
- * @property {() => number | undefined} [requestedMs] When the read of that content began, by performance.now().
+ * @property {() => Moment | undefined} [requestedAt] When the read of that content began.
  */
 /**
  * @typedef {object} Page
  * @property {HTMLElement} section
  * @property {() => Promise<number>} read
  * @property {Hooks} hooks
- * @property {number} [readMs] When the last successful read began, by performance.now().
- * @property {number} [readTime] The same in seconds since 1970.
+ * @property {Moment} [readAt] When the last successful read began.
  * @property {boolean} [isCurrent] A read has succeeded since the page was opened, or since its tab was hidden.
- * @property {{startedMs: number}} [reading]
+ * @property {Moment} [reading]
  * @property {unknown} [error] of the last read
  */
 
@@ -36,32 +39,34 @@ const refusals = new Map();
 /** @param {unknown} error @returns {error is ApiError} */
 const isRefusal = (error) => error instanceof ApiError && error.isRefusal;
 
+/** @returns {Moment} */
+export const now = () => ({ ms: performance.now(), time: Date.now() / 1000 });
+
 /** @param {number} seconds */
 const formatAge = (seconds) => (seconds < 120 ? `${Math.floor(seconds)} s` : `${Math.floor(seconds / 60)} min`);
 
 function showAge() {
   if (!opened) return;
-  const { section, hooks, readTime, reading, error } = opened;
-  const readMs = hooks.requestedMs?.() ?? opened.readMs;
-  const isSlow = reading && performance.now() - reading.startedMs > READ_MS_MAX;
+  const { section, hooks, reading, error } = opened;
+  const readAt = hooks.requestedAt?.() ?? opened.readAt;
+  const isSlow = reading && performance.now() - reading.ms > READ_MS_MAX;
   const trouble = silentServer() ?? error ?? (isSlow ? "The cluster has not answered yet." : undefined);
   if (trouble && !section.classList.contains("old")) hooks.whenOld?.();
   section.classList.toggle("old", Boolean(trouble));
   section.classList.toggle("stale", Boolean(trouble) || !opened.isCurrent);
-  fill("age", readMs === undefined ? "Not read yet" : `Updated ${formatAge((performance.now() - readMs) / 1000)} ago`);
-  const since = readTime === undefined ? "" : `This page is old: it is from ${formatTime(readTime)}. `;
+  fill("age", readAt ? `Updated ${formatAge((performance.now() - readAt.ms) / 1000)} ago` : "Not read yet");
+  const since = readAt ? `This page is old: it is from ${formatTime(readAt.time)}. ` : "";
   fill("error", ...trouble ? [since, sentence(messageOf(trouble))] : []);
 }
 
 /** @param {Page} page */
 async function readPage(page) {
   clearTimeout(timer);
-  const reading = page.reading = { startedMs: performance.now() };
-  const time = Date.now() / 1000;
+  const reading = page.reading = now();
   let pauseMs = RETRY_MS;
   try {
     pauseMs = await page.read();
-    Object.assign(page, { readMs: reading.startedMs, readTime: time, isCurrent: true, error: undefined });
+    Object.assign(page, { readAt: reading, isCurrent: true, error: undefined });
     page.section.classList.remove("old");
   } catch (error) {
     if (error instanceof AbandonedRead) return;
@@ -103,6 +108,13 @@ export function rememberSettings(path, settings) {
   history.replaceState(null, "", `#${path}${query && `?${query}`}`);
 }
 
+/**
+ * Keeps a search in the browser's history, so that Back and a reload restore it from `history.state`. Unlike the
+ * address, that state cannot be chosen by a link on another site.
+ * @param {object | null} search
+ */
+export const rememberSearch = (search) => history.replaceState(search, "");
+
 /** Shows and reads the page with this id. @param {string} id */
 export function openPage(id) {
   opened = pages.get(id);
@@ -117,14 +129,14 @@ export function openPage(id) {
 
 /**
  * Makes a read that the page can do without. Returns nothing if the user's policies refuse it, and does not repeat
- * it then. Any other failure is the page's.
+ * it then. Any other failure is the page's, including keys that the cluster no longer accepts.
  * @template T @param {string} name @param {() => Promise<T>} read
  */
 export async function ifAllowed(name, read) {
   try {
     return refusals.has(name) ? undefined : await read();
   } catch (error) {
-    if (!isRefusal(error)) throw error;
+    if (!isRefusal(error) || !error.isDenial) throw error;
     refusals.set(name, error);
     return undefined;
   }

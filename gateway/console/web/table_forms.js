@@ -2,7 +2,7 @@
 
 import { dynamodb } from "./api.js";
 import { element, note } from "./dom.js";
-import { ask, askToDelete, field, input, plainButton, row, select, typedName } from "./forms.js";
+import { ask, askToDelete, field, input, plainButton, resourceName, row, select, typedName } from "./forms.js";
 
 /** @typedef {import("./tables.js").Table} Table @typedef {() => Promise<void>} Refresh */
 
@@ -40,7 +40,7 @@ function indexFields() {
   const included = input({ placeholder: "title, year", disabled: true, required: true });
   projection.onchange = () => { included.disabled = projection.value !== "INCLUDE"; };
   const read = (/** @type {KeyTypes} */ types) => ({
-    IndexName: name.value,
+    IndexName: resourceName(name, "index"),
     KeySchema: keys.flatMap((key) => key.read(types)),
     Projection: {
       ProjectionType: projection.value,
@@ -67,6 +67,7 @@ export function createTable() {
     card.querySelector("input")?.focus();
   };
   const action = () => {
+    const TableName = resourceName(name, "table");
     /** @type {KeyTypes} */
     const types = new Map();
     const KeySchema = keys.flatMap((key) => key.read(types));
@@ -74,7 +75,7 @@ export function createTable() {
       .map((kind) => [...indexes].filter((index) => index.kind.value === kind).map((index) => index.read(types)))
       .map((list) => (list.length ? list : undefined));
     return dynamodb("CreateTable", {
-      TableName: name.value, BillingMode: "PAY_PER_REQUEST", KeySchema, GlobalSecondaryIndexes, LocalSecondaryIndexes,
+      TableName, BillingMode: "PAY_PER_REQUEST", KeySchema, GlobalSecondaryIndexes, LocalSecondaryIndexes,
       AttributeDefinitions: definitions(types),
     });
   };

@@ -9,6 +9,7 @@ import { restoreProgress } from "./jobs.js";
 import { fillIfAllowed, ifAllowed, keepFresh } from "./page.js";
 import { addReplica, removeReplica } from "./regions.js";
 import * as forms from "./table_forms.js";
+import { offerTableField } from "./table_names.js";
 import { storedText } from "./text.js";
 
 /**
@@ -266,11 +267,14 @@ const refresh = keepFresh("tables", async () => {
     details.hidden = false;
   }
   // A user may be allowed only the opened table.
+  let isListed = false;
   await fillIfAllowed("table-list", async () => {
     names = await listTables();
+    isListed = true;
     await describeListedTables();
     showList();
   });
+  offerTableField(isListed ? undefined : "tables");
   const changes = [opened, ...descriptions.values()].some((each) => each && isChanging(each));
   return changes ? CHANGING_REFRESH_MS : Math.max(REFRESH_MS, pauseAfter(cluster));
 });
