@@ -230,7 +230,9 @@ pageTest("pages of other sites and of rebound names reach neither the console no
 
 pageTest("a secured cluster shows nothing without valid keys", async (page) => {
   await signIn(page, { ...secured.users.root, secret: "wrong" });
-  await shows(page, "#action-error", "Invalid signature");
+  await shows(page, "#action-error", "The secret access key does not belong to this access key ID.");
+  await signIn(page, { ...secured.users.root, key_id: "AKIAMISTYPED00000000" });
+  await shows(page, "#action-error", /^The cluster does not accept this access key. Its ID .* is mistyped/);
   assert.ok(await page.isHidden("nav"));
   for (const path of ["/console/cluster", "/console/session"]) {
     const answer = await page.evaluate(async (path) => (await fetch(path, { method: "POST" })).text(), path);
@@ -302,6 +304,13 @@ pageTest("the overview reports a lost node, a lost majority and a lost coordinat
   assert.deepEqual([...new Set(await page.locator("#nodes .badge").allTextContents())], ["unknown"]);
   await picture(page, "outage");
   await shows(page, "#ring-center", /[45] partitions/);
+  await page.click("nav >> text=Partitions");
+  await shows(page, "#error", "The metadata leader does not answer");
+  assert.equal(await page.textContent("#age"), "Not read yet");
+  const leaders = await page.locator("#partitions.old td[data-title=Leader]").allTextContents();
+  assert.deepEqual([...new Set(leaders)], ["unknown"]);
+  await picture(page, "outage-partitions");
+  await page.click("nav >> text=Overview");
   process.kill(pids["coordinator-0"], "SIGKILL");
   await shows(page, "#error", "does not answer");
   await shows(page, "#tiles", "StatusUnknown");

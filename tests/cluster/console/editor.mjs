@@ -98,6 +98,43 @@ function testDialogs() {
     assert.equal(await page.locator("dialog, #action-error:visible").count(), 0);
   });
 
+  pageTest("dialogs: leaving an edit asks first, and a sent save cannot be discarded", async (page) => {
+    const questions = [];
+    let answer = "dismiss";
+    page.on("dialog", (each) => each[answer]().then(() => questions.push(each.message() || each.type())));
+    const asks = async (step, question) => {
+      await step();
+      await until(() => questions.length > 0);
+      assert.deepEqual(questions.splice(0), [question]);
+    };
+    const back = () => page.evaluate(() => history.back());
+    await page.goto(`${OPEN}/console/#jobs`);
+    await openEditor(page, "guarded", { n: { N: "1" } });
+    await press(dialogOf(page), "Remove");
+    await asks(() => page.keyboard.press("Escape"), "Discard your changes?");
+    await asks(() => page.evaluate(() => { setTimeout(() => location.reload()); }), "beforeunload");
+    await asks(back, "Discard your changes?");
+    await until(() => page.evaluate(() => location.hash === "#items/guarded"));
+
+    let held;
+    await page.route("**/console/UpdateItem", (route) => { held = route; });
+    await press(dialogOf(page), "Save");
+    await until(() => held);
+    for (let i = 0; i < 3; ++i) await page.keyboard.press("Escape");
+    await shows(dialogOf(page), ".alarm:visible", "cannot be withdrawn");
+    await asks(back, "The request has been sent and cannot be withdrawn. Leave without its answer?");
+    await held.continue();
+    await dialogOf(page).waitFor({ state: "detached" });
+    await page.locator("#item-list th", { hasText: /^n$/ }).waitFor({ state: "detached" });
+
+    await press(page, "Edit");
+    await press(dialogOf(page), "Add an attribute");
+    answer = "accept";
+    await asks(back, "Discard your changes?");
+    await page.locator("#jobs").waitFor();
+    await dialogOf(page).waitFor({ state: "detached" });
+  });
+
   pageTest("dialogs: a failed page keeps the position, and the error is beside its button", async (page) => {
     await page.goto(`${OPEN}/console/#items/music`);
     await shows(page, "#result-count", "50 items on page 1");

@@ -59,6 +59,47 @@ function testValues() {
     assert.deepEqual(stored.Item.list.L, Item.list.L.with(-1, { N: "4" }));
   });
 
+  pageTest("faithful: a sentence keeps its order around a name in another direction", async (page) => {
+    const S = "Order 17 for דוד was shipped to Paris";
+    await put("hostile", { id: { S: "shipped" }, notes: { L: [{ S }] }, reply: { L: [{ S: "אב Q גה" }, { N: "5" }] } });
+    await page.goto(`${OPEN}/console/#items`);
+    await runStatement(page, "SELECT notes, reply FROM hostile WHERE id = 'shipped'");
+    const isInOrder = async (selector, characters) => {
+      const places = await positions(page.locator(selector), characters);
+      assert.deepEqual(places, places.toSorted((a, b) => a - b), selector);
+    };
+    await isInOrder("#item-list td[data-title=notes]", "O7דw");
+    await isInOrder("#item-list td[data-title=reply]", "גQא5");
+    await press(page, "View");
+    await isInOrder("dialog pre", "O7דwP");
+    // The stream view shows a long string from its middle.
+    await page.evaluate(async (text) => document.querySelector("dialog pre")
+      .replaceChildren((await import("/console/text.js")).storedNotation(text, 200, 14)), JSON.stringify(S));
+    await isInOrder("dialog pre", "דwP");
+  });
+
+  pageTest("faithful: View shows all of a long list and of random bytes, in blocks of a bounded size", async (page) => {
+    // A browser's time for a block grows with the square of its children, so their number stands for the time.
+    const childrenMax = (selector) => page.locator(selector).evaluate((root) =>
+      [root, ...root.querySelectorAll("*")].reduce((most, each) => Math.max(most, each.childNodes.length), 0));
+    const bytes = Buffer.from(Array.from({ length: 30_000 }, (_, i) => (i % 2 ? 0xff : 0x61)));
+    const Item = { key: { S: "list" }, value: { L: Array.from({ length: 15_000 }, (_, i) => ({ N: `${i}` })) } };
+    control("kv", "put", "large", "list", "");
+    await put("large", Item);
+    await page.goto(`${OPEN}/console/#items/large`);
+    await press(page, "View");
+    assert.deepEqual(JSON.parse(await page.textContent("dialog pre")), Item);
+    assert.ok(await childrenMax("dialog pre") <= 1000);
+    await picture(page, "long-list");
+    await put("large", { key: { S: "bytes" }, value: { B: bytes.toString("base64") } });
+    await page.goto(`${OPEN}/console/#buckets/large?prefix=bytes`);
+    await press(page.locator("#bucket-keys"), "View");
+    assert.equal(await page.textContent("#bucket-value pre"), "a\\xff".repeat(15_000));
+    assert.ok(await childrenMax("#bucket-value pre") <= 1000);
+    await picture(page, "long-bytes");
+    control("table", "delete", "large");
+  });
+
   pageTest("faithful: the Activity page shows a key without the server's escapes", async (page) => {
     await alter(page, "/Inspect", ({ activity }) => {
       activity.keys = ['hot \\"key\\"', "é\\\\n\\n", "\\xc3\\xa9\\xff"]
@@ -121,6 +162,54 @@ function testSearches() {
     await page.goto(`${OPEN}/console/#items/visits/missing`);
     await shows(page, "#error", "has no secondary index missing");
     assert.ok(await page.isHidden("#results"));
+  });
+
+  pageTest("faithful: a filter finds numbers without a type, and survives Back and a reload", async (page) => {
+    control("table", "create", "prices", "--key", "id:S");
+    const values = [{ N: "7" }, { N: "40" }, { N: "1000" }, { S: "7" }, { BOOL: true }];
+    await putAll("prices", values.map((n, i) => ({ id: { S: `${i}` }, n, ...i === 0 ? { "n ": n } : {} })));
+    await page.goto(`${OPEN}/console/#items/prices`);
+    const form = page.locator("#search-form");
+    const counts = (count) => shows(page, "#results:visible #result-count", new RegExp(`^${count} items?\\s*$`));
+    const search = (entries) => enter(form, entries).then(() => press(form, "Search"));
+    await press(form, "Add a filter");
+    await search({ "Filter attribute": "n ", "Filter value": "7" });
+    await shows(page, "#action-error", '"n " begins or ends with a space');
+    for (const [attribute, Comparison, value, count] of [['"n "', "=", "7", 1], ["n", "=", "7", 2], ["n", "<>", "7", 3],
+      ["n", "=", "true", 1], ["n", "<", "300", 2], ["n", "begins_with", "7", 1], ["n", "BETWEEN", "5", 4]]) {
+      await search({ "Filter attribute": attribute, Comparison, "Filter value": value });
+      await counts(count);
+    }
+    await search({ and: "40" });
+    await counts(2);
+    for (const leave of [() => page.reload(), () => page.click("nav >> text=Jobs").then(() => page.goBack())]) {
+      await leave();
+      await counts(2);
+      assert.equal(await form.getByLabel("and", { exact: true }).last().inputValue(), "40");
+    }
+
+    await page.click("#partiql summary");
+    await runStatement(page, "SELECT * FROM prices WHERE n = 1000");
+    await counts(1);
+    await page.reload();
+    await counts(1);
+    await runStatement(page, "DELETE FROM prices WHERE id = '0'");
+    await shows(page, "#results:visible", "The statement was executed.");
+    await put("prices", { id: { S: "0" } });
+    await page.reload();
+    await counts(5);
+    assert.match(await page.inputValue("#statement"), /^DELETE/);
+  });
+
+  pageTest("faithful: the first page of a Redis prefix has its few keys among 10,000 others", async (page) => {
+    const lines = Array.from({ length: 20 }, (_, line) =>
+      `MSET ${Array.from({ length: 500 }, (_, i) => `other:${line}:${i} 1`).join(" ")}`);
+    redis("SELECT 6", ...lines, "MSET user:1 a user:2 b user:3 c");
+    await page.goto(`${OPEN}/console/#redis?database=6&prefix=user:`);
+    await page.locator("#redis-keys > *").waitFor();
+    const keys = await page.locator("#redis-keys td[data-title=Key]").allTextContents();
+    assert.deepEqual(keys.sort(), ["user:1", "user:2", "user:3"]);
+    assert.ok(await page.isHidden("#redis-next"));
   });
 
   pageTest("faithful: a count outlasts throttling, and needs projected attributes", async (page) => {

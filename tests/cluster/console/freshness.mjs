@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import {
-  auditEvents, control, createTable, OPEN, openAs, pageTest, picture, press, put, redis, request, shows, until,
+  alter, auditEvents, control, createTable, dialogOf, dynamodb, enter, OPEN, openAs, pageTest, picture, press, put,
+  redis, request, secured, securedControl, shows, until,
 } from "./harness.mjs";
 
 const PAGES = ["overview", "partitions", "activity", "clients", "tables", "items/music", "buckets", "locks", "redis",
@@ -78,6 +79,48 @@ function testAge() {
     await until(() => auditEvents("--user", "editor", "--errors", "--event", "DescribeTimeToLive").length === 1);
   });
 
+  pageTest("age: a deactivated key makes the Items page old, from the time of its items", async (page) => {
+    await page.clock.install();
+    await openAs(page, "leaver", "items/pets");
+    await shows(page, "#item-list", "one of the pets");
+    const [, time] = /read at (.*) Read again/.exec(await page.textContent("#result-time"));
+    await Promise.all([page.waitForResponse(`${secured.url}/`), page.clock.fastForward(600_000)]);
+    await isFresh(page);
+    securedControl("iam", "update-access-key", "--user-name", "leaver", "--access-key-id", secured.users.leaver.key_id,
+      "--status", "Inactive");
+    await until(async () => {
+      await page.clock.fastForward(5000);
+      return (await page.textContent("#error")).includes("does not accept this access key");
+    });
+    await Promise.all([page.waitForResponse(`${secured.url}/`), page.click("#refresh")]);
+    await shows(page, "#error", `it is from ${time}. The cluster does not accept this access key.`);
+  });
+
+  pageTest("age: the Items page follows a new index, and a table that is created again", async (page) => {
+    control("table", "create", "reborn", "--key", "id:S");
+    await put("reborn", { id: { S: "old" } });
+    await page.goto(`${OPEN}/console/#items/reborn`);
+    await shows(page, "#item-list", "old");
+    const form = page.locator("#search-form");
+    await enter(form, { "Operation": "Query", "id (S)": "typed" });
+    const KeySchema = [{ AttributeName: "kind", KeyType: "HASH" }];
+    await dynamodb("UpdateTable", {
+      TableName: "reborn", AttributeDefinitions: [{ AttributeName: "kind", AttributeType: "S" }],
+      GlobalSecondaryIndexUpdates:
+        [{ Create: { IndexName: "late", KeySchema, Projection: { ProjectionType: "ALL" } } }],
+    });
+    await page.click("#refresh");
+    await form.locator("option", { hasText: "late" }).waitFor({ state: "attached" });
+    assert.equal(await form.getByLabel("id (S)").inputValue(), "typed");
+    control("table", "delete", "reborn");
+    control("table", "create", "reborn", "--key", "serial:N");
+    await page.click("#refresh");
+    await shows(page, "#results:visible #result-count", "0 items");
+    await press(page, "Create item");
+    assert.equal(await dialogOf(page).getByLabel("Attribute", { exact: true }).inputValue(), "serial");
+    control("table", "delete", "reborn");
+  });
+
   pageTest("age: the stream view replaces an expired iterator, and shows a change in a long value", async (page) => {
     control("table", "create", "essays", "--key", "id:S", "--stream", "new-and-old-images");
     const essay = (end) => put("essays", { id: { S: "one" }, text: { S: "x".repeat(900) + end } });
@@ -123,6 +166,33 @@ function testFigures() {
     await page.click("nav >> text=Tables");
     await shows(page, "#table-list tr", /^uncountedactiveid \(S\)–1––/);
   });
+
+  pageTest("figures: servers that tolerate too few failures are not healthy, and a dead node leads nothing",
+    async (page) => {
+      let change;
+      await alter(page, "/cluster", (cluster) => {
+        Object.assign(cluster, { alarms: [], warnings: [], tolerance: { nodes: 1, coordinators: 1 } });
+        change?.(cluster);
+      });
+      await page.goto(`${OPEN}/console/`);
+      await shows(page, "#tiles", "StatusHealthy");
+      for (const kind of ["coordinators", "nodes"]) {
+        change = (cluster) => {
+          cluster.tolerance[kind] = 0;
+          for (const each of cluster[kind]) each.alive = true;
+        };
+        await page.click("#refresh");
+        await shows(page, "#tiles", new RegExp(`StatusDegraded.*${kind} upAt most \\d of \\d0 more failures`, "i"));
+      }
+      change = (cluster) => {
+        cluster.alarms = ["Node 1 has disconnected."];
+        cluster.nodes[0].alive = false;
+        for (const each of cluster.partitions) each.leader = cluster.nodes[0].id;
+      };
+      await page.click("nav >> text=Partitions");
+      await shows(page, "#partition-alarms", "Node 1 has disconnected.");
+      assert.match((await page.locator("#partition-list td[data-title=Leader]").allTextContents()).join(""), /^–+$/);
+    });
 
   pageTest("figures: expired fields, dead waiters and other tables are not shown as what they are not", async (page) => {
     redis("SELECT 2", "HSET cart kept 1 gone 2", "HSET ended gone 2", "HPEXPIRE cart 200 FIELDS 1 gone",

@@ -63,6 +63,35 @@ function testEditing() {
   });
 }
 
+function testNames() {
+  pageTest("guidance: a user who may not list the tables opens one by its name", async (page) => {
+    await openAs(page, "editor", "jobs");
+    for (const name of ["Backups", "Buckets", "Tables", "Items"]) {
+      await page.click(`nav >> text=${name}`);
+      await page.locator(`#${name.toLowerCase()}`).waitFor();
+      await page.fill("#typed-table", "pets");
+      await press(page.locator("#table-by-name"), "Open");
+      await until(async () => await page.title() === `pets · ${name} · Ringleader`);
+    }
+    await shows(page, "#item-list", "one of the pets");
+    await picture(page, "table-by-name");
+    await page.click("nav >> text=Jobs");
+    await page.locator("#table-by-name").waitFor({ state: "hidden" });
+  });
+
+  pageTest("guidance: an invalid name is explained in the words of its form", async (page) => {
+    await page.goto(`${OPEN}/console/#tables`);
+    await press(page, "Create table");
+    await submit(page, { "Table name": "my table", "Partition key": "id" }, /^The table name "my table" is not valid/);
+    await submit(page, { "Table name": "mine", "Partition key": "k".repeat(256) },
+      /^Invalid request: The attribute name .*must have a length of at most 255\./);
+    await press(dialogOf(page), "Cancel");
+    await page.click("nav >> text=Backups");
+    await press(page, "Create schedule");
+    await submit(page, { "Schedule name": "x" }, /^The schedule name "x" is not valid. Use 3 to 255 characters/);
+  });
+}
+
 function testLists() {
   pageTest("guidance: each quick click turns a page", async (page) => {
     await createTable("many", "kind");
@@ -169,6 +198,7 @@ function testJobs() {
 
 export function testGuidance() {
   testEditing();
+  testNames();
   testLists();
   testJobs();
 }
