@@ -72,7 +72,12 @@ def send_message(client, message):
 
 def numbers_of(message):
     """{field: value} of the varints of a Protocol Buffers message."""
-    found, at = {}, 0
+    return {number: value for number, value in fields_of(message) if isinstance(value, int)}
+
+
+def fields_of(message):
+    """Yields the number and the value of each field of a message that has only varints and bytes."""
+    at = 0
 
     def next_varint():
         nonlocal at
@@ -86,10 +91,8 @@ def numbers_of(message):
         tag = next_varint()
         value = next_varint()
         if tag & 7 == 2:
-            at += value
-        else:
-            found[tag >> 3] = value
-    return found
+            value, at = message[at:at + value], at + value
+        yield tag >> 3, value
 
 
 def ask(address, request):

@@ -135,7 +135,7 @@ RPCS: dict[str, tuple[str, str] | None] = {
             "BatchGet": f'{BUCKET} keys: "a"',
             "Update": f'{BUCKET_KEY} value: "v"',
             "Keep": f"{BUCKET_KEY} owner: 1",
-            "Calls": r'calls { method: "Get" request: "\n\x04toys\x12\x01a" }',
+            **dict.fromkeys(("Calls", "Exchange"), r'calls { method: "Get" request: "\n\x04toys\x12\x01a" }'),
         }.items()
     },
 }
@@ -158,6 +158,7 @@ ANSWERS = {
     "data.v1.Data/Execute": "data.v1.Response",
     "data.v1.Data/Exchange": "data.v1.ResponseFrame",
     "kv.v1.KeyValue/Calls": "kv.v1.CallsResponse",
+    "kv.v1.KeyValue/Exchange": "kv.v1.CallsResponse",
 }
 
 # The content of each operation of a native request. The table has id 1, and its stream id 2.

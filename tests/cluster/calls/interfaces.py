@@ -22,6 +22,7 @@ import botocore.awsrequest
 import botocore.credentials
 import grpc
 
+from call_stream import EXCHANGE, CallStream, SharedCall, encode_call
 from redis_cluster import Wire, encode
 from rude_client import field, numbers_of, varint
 
@@ -65,7 +66,7 @@ class GrpcCall:
         return outcomes.get(self.future.code().name, "failed"), self.future.details().encode()
 
 
-Call = SocketCall | GrpcCall
+Call = SocketCall | GrpcCall | SharedCall
 
 
 class Interface(abc.ABC):
@@ -304,40 +305,26 @@ class KeyValue(Grpc):
 
 
 class SharedCalls(KeyValue):
-    """Each call travels in a stream of KeyValue.Calls. A watch does not."""
+    """All calls and watches of an adapter travel on one stream of KeyValue.Exchange. It ignores the server's window."""
 
     exempt = {"batches": Console.exempt["batches"]}
-    OUTCOMES = {0: "ok", 7: "denied", 8: "throttled"}
+    stream: CallStream | None = None
 
-    @staticmethod
-    def shared(method: str, request: bytes) -> bytes:
-        return field(1, field(1, method.rpartition("/")[2].encode()) + field(2, request))
-
-    @staticmethod
-    def result_in(response: bytes) -> dict[int, int]:
-        length_bytes = next(at for at, byte in enumerate(response[1:], 1) if byte < 0x80)
-        result: dict[int, int] = numbers_of(response[1 + length_bytes:])
-        return result
-
-    def judge(self, response: bytes) -> str:
-        return self.OUTCOMES.get(self.result_in(response).get(2, 0), "failed")
+    def start(self, method: str, request: bytes, timeout: int) -> SharedCall:
+        if self.stream is None or self.stream.has_ended:
+            self.stream = self.opened.enter_context(contextlib.closing(CallStream(self.channel, self.metadata)))
+        return self.stream.start(method, request, timeout)
 
     def send(self, method: str, request: bytes, timeout: int = WAIT_S) -> Call:
-        return super().send(f"{self.SERVICE}/Calls", self.shared(method, request), timeout)
+        return self.start(method.rpartition("/")[2], request, timeout)
 
-    def get(self, table: str, key: str) -> Call:
-        """A large value is read alone, as the response demands."""
-        call = super().get(table, key)
-        outcome, response = call.result()
-        if outcome != "ok" or not self.result_in(response).get(5):
-            return call
-        return GrpcCall(self.channel.unary_unary(f"/ringleader.{self.SERVICE}/Get").future(
-            self.key(table, key), WAIT_S, self.metadata), lambda _: "ok")
+    def watch(self, table: str, key: str, channel: Any = None) -> Any:
+        return self.start("Watch", self.key(table, key), 0).messages()
 
     def leave_unread(self, table: str, key: str) -> None:
-        self.store(table, "shared-value", b"x" * 16_000)
-        calls = self.stalled_channel().unary_stream(f"/ringleader.{self.SERVICE}/Calls")
-        self.unread += [calls(self.shared("Get", self.key(table, "shared-value")) * 64, 5 * WAIT_S) for _ in range(30)]
+        exchange = self.stalled_channel().stream_stream(EXCHANGE)
+        message = encode_call("Get", self.key(table, key), 0) * 20
+        self.unread += [exchange(itertools.repeat(message, 1), 5 * WAIT_S) for _ in range(30)]
 
 
 class Data(Grpc):
