@@ -144,7 +144,7 @@ SUITES = [
     folder("redis", "The Redis port against real Redis servers, through libraries, and while nodes die",
            "redis haproxy"),
     folder("key_value", "Buckets, watches and locks in ringctl and in each language",
-           "git packaging go java haproxy", reads_whole_tree=True),
+           "git packaging go java haproxy nginx", reads_whole_tree=True),
     folder("sdk_cache", "The cache of the SDKs for Python, JavaScript, Go and Java", "git packaging go java prometheus",
            without=SDK_CACHE_DEPTH, reads_whole_tree=True),
     folder("calls", "Each rule of the gateways against each interface: memory, slow readers, departures, retries"),
@@ -186,7 +186,7 @@ SUITES = [
           waits=True, exclusive=True, alone=True, seconds_max=3000),
 
     Suite("depth", "The long tests and the variants in CI's modules, which are marked with @in_depth",
-          depth(), 3000, "examples sdks git packaging go java redis haproxy prometheus network", ALL,
+          depth(), 3000, "examples sdks git packaging go java redis haproxy nginx prometheus network", ALL,
           waits=True, reads_whole_tree=True, group="depth"),
     Suite("sdk_cache-depth", "Older SDKs, frameworks, services, the other clients of Go and Java, and other systems",
           scripts("cluster/sdk_cache", SDK_CACHE_DEPTH), 1500, "sdks git packaging go java prometheus", ALL,

@@ -12,6 +12,8 @@ a bucket with `codec: "json"`, values are JSON values. These commands differ fro
     update {key, ttl, append | remove | fail}   appends text, deletes, or fails with the error "Function"
     commit {steps}                              takes steps such as ["put", key, value] and ["if_held", the lock's id]
     commit_across {steps}                       does so on a client, with a bucket's id before each key
+    put_many {prefix, count, size}              starts `count` puts at once, of `size` times "x" under the keys prefix0,
+                                                prefix1 and so on; waits for all, and fails with the first error
     get_and_spoil {key}                         gets an object, sets its member "spoiled", and gets it again
 """
 

@@ -83,6 +83,13 @@ def increment_counter(bucket: Any, **arguments: Any) -> Any:
     return vars(bucket.increment_counter(**arguments))
 
 
+async def put_many(bucket: Any, prefix: str, count: int, size: int) -> None:
+    """It needs a client of asyncio."""
+    puts = (bucket.put(f"{prefix}{number}", b"x" * size) for number in range(count))
+    for error in filter(None, await asyncio.gather(*puts, return_exceptions=True)):
+        raise error
+
+
 def get_and_spoil(bucket: Any, key: str) -> Any:
     bucket.get(key).value["spoiled"] = True
     return bucket.get(key)
@@ -109,6 +116,7 @@ def call(number: int, op: str, on: int, arguments: dict[str, Any]) -> Any:
                "update": lambda: update(target, **arguments),
                "increment_counter": lambda: increment_counter(target, **arguments),
                "get_and_spoil": lambda: get_and_spoil(target, **arguments),
+               "put_many": lambda: put_many(target, **arguments),
                "measure": lambda: measure(target, **arguments),
                "statistics": lambda: dataclasses.asdict(target.cache_statistics()),
                "prometheus": lambda: target.cache_statistics().prometheus_text()}
