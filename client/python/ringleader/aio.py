@@ -17,6 +17,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Itera
 from typing import Any, Generic, TypeVar, overload
 
 from .kv import operations, transactions, updates
+from .kv.attempts import GRACE_S
 from .kv.changes import ChangeBatch
 from .kv.codecs import Codec, Coding
 from .kv.connection import Connection
@@ -25,7 +26,7 @@ from .kv.errors import LostError
 from .kv.feeds import FeedFollower
 from .kv.holding import ClaimBase, KeyClaim, LockBase, LockClaim, OnLost
 from .kv.native import call_on
-from .kv.retries import GRACE_S, awaitable, run_async
+from .kv.retries import awaitable, run_async
 from .kv.tasks import stop_tasks
 from .kv.values import Data, Duration, Holder, Page, PrefixState, Value, wait_seconds
 from .kv.watching import OnStatus, PrefixFollower, WatchBase, follow_key, follow_lock

@@ -86,8 +86,9 @@ def increment_counter(bucket: Any, **arguments: Any) -> Any:
 async def put_many(bucket: Any, prefix: str, count: int, size: int) -> None:
     """It needs a client of asyncio."""
     puts = (bucket.put(f"{prefix}{number}", b"x" * size) for number in range(count))
-    for error in filter(None, await asyncio.gather(*puts, return_exceptions=True)):
-        raise error
+    for error in await asyncio.gather(*puts, return_exceptions=True):
+        if error:
+            raise error
 
 
 def get_and_spoil(bucket: Any, key: str) -> Any:

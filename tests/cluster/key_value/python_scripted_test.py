@@ -1,19 +1,19 @@
 """Protects the parts of the Python client that the conformance suite cannot reach, against scripted servers."""
 
 import gc
+import json
 import random
 import unittest
 from unittest import mock
 
 from python_client import WAIT_S, until
 
-import hpack
 import ringleader
-from ringleader.kv import headers, holding, tasks, watching
+from ringleader.kv import holding, tasks, watching
 from ringleader.kv.codecs import Coding
 from ringleader.kv.v1 import kv_pb2 as kv
 from ringleader.kv.values import Snapshot
-from scripted_server import OFFER, SILENCE, Scripted
+from scripted_server import OFFER, SILENCE, Code, Scripted
 
 
 class ScriptedTest(unittest.TestCase):
@@ -22,21 +22,11 @@ class ScriptedTest(unittest.TestCase):
         return self.enterContext(ringleader.connect(self.server.address, timeout=WAIT_S))
 
 
-class WireTest(ScriptedTest):
-    def test_headers_equal_those_of_another_implementation(self):
-        chance, encoder, decoder = random.Random(1), hpack.Encoder(), headers.Decoder()
-        for _ in range(500):
-            sent = {b":status": chance.choice([b"200", b"404", b"503"]), b"grpc-status": b"%d" % chance.randrange(17),
-                    b"grpc-message": chance.randbytes(chance.choice([0, 1, 300]))}
-            self.assertEqual(decoder.decode(encoder.encode(sent, huffman=chance.random() < 0.5)), sent)
-        pairs = [("token", "x" * length) for length in (0, 126, 127, 128, 20000)]
-        self.assertEqual(hpack.Decoder().decode(headers.encode(pairs)), pairs)
-
-    def test_more_streams_than_a_connection_allows_get_further_connections(self):
-        bucket = self.connect(streams_max=4, Watch=[[kv.WatchResponse(state=kv.Value()), SILENCE]]).bucket("b")
-        watches = [bucket.watch(str(number)) for number in range(10)]
-        self.assertEqual([watch.next(WAIT_S) for watch in watches], [None] * 10)
-        self.assertGreaterEqual(len({peer for _, _, peer in self.server.calls}), 3)
+class CallTest(ScriptedTest):
+    def test_update_does_not_take_a_stored_null_for_a_missing_key(self):
+        bucket = self.connect(Get=[kv.Value(found=True, value=b"null", version=1)]).bucket("b", codec=json)
+        self.assertRaisesRegex(ringleader.CodecError, "null", bucket.update, "k", lambda old: old)
+        self.assertEqual(self.server.requests("Update"), [])
 
     def test_the_blocking_client_refuses_a_coroutine_as_a_callback(self):
         async def on_lost(error):
@@ -79,6 +69,15 @@ class WatchTest(ScriptedTest):
 
 
 class LockTest(ScriptedTest):
+    def test_a_failed_release_at_the_end_of_a_block_is_logged(self):
+        client = self.connect(Lock=[OFFER], Unlock=[Code.PERMISSION_DENIED], Delete=[Code.INTERNAL])
+        for held in (client.lock("job"), client.bucket("b").keep("k", "v")):
+            with self.assertLogs("ringleader", "WARNING") as logs:
+                with held:
+                    pass
+                until(lambda: logs.output)
+            self.assertIn("ends with its term", logs.output[0])
+
     def test_the_term_counts_from_the_sending_and_a_lost_lock_stays_lost(self):
         clock = [holding.now()]
 

@@ -33,13 +33,14 @@ class Scripted(grpc.GenericRpcHandler):
     """
 
     def __init__(self, streams_max: int = 1 << 20, identity: bytes = b"", has_exchange: bool = True,
-                 **scripts: Any) -> None:
+                 header_table_bytes: int = 4096, **scripts: Any) -> None:
         self.scripts = {"OpenBucket": [kv.OpenBucketResponse()], **scripts}
         self.calls: list[tuple[str, Any, str]] = []
         self.exchanges: list[list[Any]] = []  # the messages of each stream of calls
         self._has_exchange = has_exchange
         self._server = grpc.server(ThreadPoolExecutor(32), [self],
-                                   options=[("grpc.max_concurrent_streams", streams_max)])
+                                   options=[("grpc.max_concurrent_streams", streams_max),
+                                            ("grpc.http2.hpack_table_size.decoder", header_table_bytes)])
         port = (self._server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([(identity, identity)]))
                 if identity else self._server.add_insecure_port("127.0.0.1:0"))
         self.address = f"127.0.0.1:{port}"
@@ -50,6 +51,10 @@ class Scripted(grpc.GenericRpcHandler):
 
     def __exit__(self, *error: object) -> None:
         self._server.stop(0)
+
+    def drain(self) -> None:
+        """Sends GOAWAY, and lets the open calls finish."""
+        self._server.stop(WAIT_S)
 
     def methods(self) -> list[str]:
         return [method for method, _, _ in self.calls]
@@ -68,7 +73,8 @@ class Scripted(grpc.GenericRpcHandler):
                 yield step
 
         def exchange(requests: Iterator[Any], context: Any) -> Iterator[bytes]:
-            self.exchanges.append(messages := [])
+            messages: list[Any] = []
+            self.exchanges.append(messages)
             if not self._has_exchange:
                 context.abort(Code.UNIMPLEMENTED, _DETAILS)
             return _Exchange(self, context, messages).serve(requests)
@@ -181,7 +187,7 @@ class Relay:
     def cut(self) -> None:
         _cut(*self._sockets)
 
-    def __enter__(self) -> "Relay":
+    def __enter__(self) -> Any:
         return self
 
     def __exit__(self, *error: object) -> None:

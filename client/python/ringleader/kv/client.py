@@ -9,12 +9,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, TypeVar, overload
 
 from . import operations, transactions, updates
+from .attempts import GRACE_S
 from .changes import ChangeBatch
 from .codecs import Codec, Coding
 from .errors import LostError
 from .feeds import FeedFollower
 from .holding import Claim, ClaimBase, KeyClaim, LockBase, LockClaim, OnLost
-from .retries import GRACE_S, blocking, run
+from .retries import blocking, run
 from .tasks import plain_callback, stop_tasks
 from .values import Data, Duration, Holder, Page, PrefixState, Value, wait_seconds
 from .watching import OnStatus, PrefixFollower, WatchBase, follow_key, follow_lock
@@ -114,7 +115,8 @@ class Bucket(operations.BucketBase[V, W]):
                ttl: Duration | None = None) -> V | None:
         """Stores the function's result for the present value, and returns it. None stands for a missing key in both.
 
-        The function runs again after a conflict. The key keeps its lifetime, and gets `ttl` only if it has none.
+        The function runs again after a conflict. The key keeps its lifetime, and gets `ttl` only if it has none. A
+        stored value that the codec reads as None, such as JSON's null, raises CodecError.
         """
         return run(updates.update(self, key, plain_callback(function), ttl))
 

@@ -8,9 +8,9 @@ from ..caching.link import link_to
 from ..caching.routes import Binding
 from ..caching.settings import Settings
 from ..caching.store import store_for
-from . import headers
+from .channels import Headers
 
-_KEY = "ringleader-cluster"
+_KEY = b"ringleader-cluster"
 _REFUSAL = re.compile(r"this server belongs to another cluster, (\d+)")
 
 
@@ -22,22 +22,22 @@ class ClusterMark:
 
     def __init__(self, settings: Settings) -> None:
         self._settings, self.store = settings, store_for(settings)
-        self.header = headers.encode([(_KEY, "?")])
+        self.header: Headers = ((_KEY, b"?"),)
         self.binding: Binding | None = None
 
     def adopt(self, details: str) -> bool:
         """Returns whether the error is such a refusal."""
         if not (refusal := _REFUSAL.match(details)):
             return False
-        if (header := headers.encode([(_KEY, refusal[1])])) != self.header:
+        if (header := ((_KEY, refusal[1].encode()),)) != self.header:
             cluster = f"{int(refusal[1]):016x}"
             label = f"{cluster}/{'secured' if self._settings.certificates else 'open'}/"
             self.store.bucket_link = link_to(Launcher(self._settings, label), cluster)
             self.header, self.binding = header, Binding(label, self.store.bucket_link)
         return True
 
-    def confirm(self, header: bytes, sent_at: float) -> None:
-        """Notes that a call with this header has succeeded."""
-        if self.binding and header == self.header:
+    def confirm(self, headers: Headers, sent_at: float) -> None:
+        """Notes that a call with these headers has succeeded."""
+        if self.binding and self.header[0] in headers:
             self.binding.confirm(sent_at)
             self.binding.note_response(time.monotonic() - sent_at)

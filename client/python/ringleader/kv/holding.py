@@ -5,7 +5,8 @@ import random
 from collections.abc import Callable
 from typing import Any
 
-from .connection import Connection, Send
+from .attempts import Send
+from .connection import Connection
 from .errors import ConditionFailedError, Error, LostError, UnavailableError, UnknownOutcomeError
 from .loop import log
 from .native import now
@@ -194,7 +195,7 @@ class KeyClaim(Claim):
             try:
                 yield from call(self.connection, "Keep", self._request, min(self.term_s, _CLEAN_UP_MIN_S),
                                 self.attempt_s)
-            except UnknownOutcomeError:
+            except (UnavailableError, UnknownOutcomeError):
                 due = now() + self.connection.pause_s(100)
 
     def give_up(self) -> Steps[None]:

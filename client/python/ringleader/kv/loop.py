@@ -1,16 +1,19 @@
 """The one thread of a process that serves the sockets, the watches, the locks and the kept keys of all clients.
 
 It is a thread of the operating system also under gevent, so a busy green thread delays no renewal. Other threads use
-only `post`. A forked child closes its copies of the sockets, and starts a loop of its own.
+only `post` and `new_call_id`. A forked child closes its copies of the sockets, and starts a loop of its own.
 """
 
 import _socket
 import collections
 import contextlib
+import contextvars
 import heapq
 import itertools
 import logging
+import os
 import socket
+import time
 from collections.abc import Callable
 from typing import Any, Protocol
 
@@ -18,6 +21,7 @@ from ..caching import forks
 from .native import now, original, start_thread
 
 log = logging.getLogger("ringleader")
+is_on_loop = contextvars.ContextVar("is_on_loop", default=False)
 Job = Callable[[], object]
 Timer = list[Any]  # the time, a serial number, and the job or None
 _READABLE, _WRITABLE = 1, 4  # as in poll()
@@ -33,6 +37,9 @@ class Watcher(Protocol):
 class Loop:
     def __init__(self) -> None:
         self._posted: collections.deque[Job] = collections.deque()
+        self._soon: collections.deque[Job] = collections.deque()
+        self._turn, self._woken_turn = 0, -1
+        self._id_prefix, self._ids = os.urandom(12).hex(), itertools.count()
         self._timers: list[Timer] = []
         self._serials = itertools.count()
         self._sockets: dict[int, tuple[_socket.socket, Watcher, bool]] = {}
@@ -51,10 +58,22 @@ class Loop:
         """Runs the job on the loop, unless the loop is that of the parent process."""
         forks.check()
         self._posted.append(job)
-        try:
-            self._waking.send(b"!")
-        except OSError:  # It has enough to wake it.
-            pass
+        # A system call lets the other thread take Python's lock, so only the first job of a turn makes one. An
+        # interruption before the assignment costs one more.
+        if (turn := self._turn) != self._woken_turn:
+            try:
+                self._waking.send(b"!")
+            except OSError:  # It has enough to wake it.
+                pass
+            self._woken_turn = turn
+
+    def soon(self, job: Job) -> None:
+        """Runs the job at the end of this turn, so that it handles all that the turn has gathered."""
+        self._soon.append(job)
+
+    def new_call_id(self) -> str:
+        """Returns a unique id without a system call. The time separates the copies of a virtual machine's snapshot."""
+        return f"{self._id_prefix}{time.time_ns():x}{next(self._ids):x}"
 
     def call_at(self, moment: float, job: Job) -> Timer:
         heapq.heappush(self._timers, timer := [moment, next(self._serials), job])
@@ -96,8 +115,10 @@ class Loop:
                 _run(self._slow_jobs.popleft())
 
     def on_ready(self) -> None:
-        with contextlib.suppress(OSError):
+        try:
             self._woken.recv(4096)
+        except OSError:
+            pass
 
     def _ready(self, timeout_s: float | None) -> list[int]:
         if self._poll:
@@ -107,7 +128,9 @@ class Loop:
 
     def run(self) -> None:
         timers = self._timers
+        is_on_loop.set(True)
         while not self.is_over:
+            self._turn += 1  # It precedes the look at `_posted`, so a later job wakes the poll.
             while timers and timers[0][2] is None:
                 heapq.heappop(timers)
             timeout_s = min(max(0, timers[0][0] - now()), _WAIT_MAX_S) if timers else None
@@ -120,6 +143,8 @@ class Loop:
                 _run(self._posted.popleft())
             while timers and timers[0][0] <= polled_at:
                 _run(heapq.heappop(timers)[2])
+            while self._soon:
+                _run(self._soon.popleft())
 
     def abandon(self) -> None:
         """Closes the sockets without a word to the peers, which may still talk to the parent process."""

@@ -4,9 +4,10 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
 from ..caching.statistics import Statistics
+from .attempts import Send
 from .cache import BucketCache, BucketReads
 from .codecs import Coding
-from .connection import Connection, Send
+from .connection import Connection
 from .errors import ConditionFailedError, Error, UnavailableError
 from .native import now
 from .retries import Steps, call, unknown_outcome
@@ -201,12 +202,17 @@ def entries(self: AnyBucket, prefix: str) -> Steps[dict[str, Any]]:
 def delete_prefix(self: AnyBucket, prefix: str, *, timeout: Duration = 600) -> Steps[int]:
     """Deletes the keys of a prefix that is not empty, and returns their number. It is not atomic."""
     timeout_s = seconds("timeout", timeout, 0.001, 86400)
-    # A second attempt would delete keys that were written after the first. This call finds a live server for the one.
-    yield from self._call("OpenBucket", must_exist=True)
     request = messages.DeletePrefixRequest(bucket=self.name, prefix=prefix)
-    try:
-        return (yield Send(self._connection, "DeletePrefix", request, timeout_s, timeout_s)).deleted
-    except Error as error:
-        if isinstance(error, UnavailableError) or type(error) is Error:
-            raise unknown_outcome("DeletePrefix", error) from None
-        raise
+    deadline, failures = now() + self._connection.timeout_s, 0
+    while True:
+        # A second run would delete keys that were written after the first. This call finds a live server for the one.
+        yield from self._call("OpenBucket", must_exist=True)
+        send = Send(self._connection, "DeletePrefix", request, timeout_s, timeout_s)
+        try:
+            return (yield send).deleted
+        except Error as error:
+            if send.may_have_run and (isinstance(error, UnavailableError) or type(error) is Error):
+                raise unknown_outcome("DeletePrefix", error) from None
+            if not isinstance(error, UnavailableError) or now() >= deadline:
+                raise
+        yield self._connection.pause_s(failures := failures + 1)

@@ -6,18 +6,21 @@ A `Task` runs such steps on the loop.
 
 import asyncio
 import functools
-import itertools
-import os
+import math
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from typing import Any, NamedTuple, ParamSpec, TypeVar
 
-from .connection import Attempt, Connection, Send
+from .attempts import Attempt, Send
+from .connection import TIMEOUT_MAX_S, Connection
 from .errors import ConditionFailedError, Error, UnavailableError, UnknownOutcomeError, ValidationError
+from .loop import own_loop
+from .mailbox import Mailbox
 from .native import Bell, now
+from .wire import messages
 
 ATTEMPT_S = 3.0
-# A caller stops waiting this long after the loop should have ended its attempt.
-GRACE_S = 1.0
+_WRITES = {method.name for method in messages.DESCRIPTOR.services_by_name["KeyValue"].methods
+           if "call" in method.input_type.fields_by_name}
 T = TypeVar("T")
 P = ParamSpec("P")
 
@@ -48,30 +51,39 @@ def call(connection: Connection, method: str, request: Any, timeout_s: float | N
          attempt_s: float = ATTEMPT_S, abort_is_final: bool = False) -> Steps[Any]:
     """Repeats a request until it has a definite answer. A request with the field `call` is a write."""
     timeout_s = timeout_s or connection.timeout_s
-    deadline, left_s = now() + timeout_s, timeout_s
-    is_write = hasattr(request, "call")
-    if is_write:
-        request.call.id = os.urandom(16).hex()
-    for attempt in itertools.count(1):
-        if is_write:
-            request.call.attempt = attempt
+    deadline, left_s, wait_max_s = now() + timeout_s, timeout_s, math.inf
+    attempt, may_have_run = 0, False
+    write = request.call if method in _WRITES else None
+    if write is not None:
+        write.id = own_loop().new_call_id()
+    while left_s > 0:
+        attempt += 1
+        if write is not None:
+            write.attempt = attempt
+        send = Send(connection, method, request, attempt_s, left_s, None, abort_is_final, wait_max_s)
         try:
-            return (yield Send(connection, method, request, attempt_s, left_s, abort_is_final=abort_is_final))
+            return (yield send)
         except UnavailableError as error:
             failure = str(error)
-        except (ConditionFailedError, ValidationError):
-            raise
         except Error as error:
-            # A refusal says nothing about the earlier attempts, and an unexpected status nothing about this one.
-            if is_write and (attempt > 1 or type(error) is Error and not connection.is_closed):
+            if write is not None and _leaves_doubt(error, send, may_have_run):
                 raise unknown_outcome(method, error) from error
             raise
+        deadline, wait_max_s = deadline + send.waited_s, wait_max_s - send.waited_s
+        if write is not None and send.may_have_run and not may_have_run:
+            # No later attempt may be sent after the cluster has forgotten the id.
+            may_have_run, wait_max_s = True, TIMEOUT_MAX_S - timeout_s
         yield max(0, min(connection.pause_s(attempt), deadline - now()))
         left_s = deadline - now()
-        if left_s <= 0:
-            break
     late = UnavailableError(f"No server has answered within {timeout_s:g} s. The last attempt went to {failure}")
-    raise unknown_outcome(method, late) if is_write else late
+    raise unknown_outcome(method, late) if may_have_run else late
+
+
+def _leaves_doubt(error: Error, last: Send, earlier_may_have_run: bool) -> bool:
+    """A refusal says nothing about the earlier attempts of a write, and an unexpected status nothing about the last."""
+    if isinstance(error, (ConditionFailedError, ValidationError)) and last.may_have_run:
+        return False
+    return earlier_may_have_run or type(error) is Error and last.may_have_run
 
 
 def _perform(step: Step) -> Any:
@@ -82,10 +94,11 @@ def _perform(step: Step) -> Any:
         assert not isinstance(step, Pause)
         return bell.wait(lambda: False, step)
     step.connection.check_open()
-    attempt = Attempt(step, bell.ring)
+    attempt = Attempt(own_loop(), step, lambda _: bell.ring())
     try:
         attempt.loop.post(attempt.start)
-        bell.wait(lambda: attempt.has_ended, step.limit_s + GRACE_S)
+        while not attempt.has_ended and (patience_s := attempt.patience_s()) > 0:
+            bell.wait(lambda: attempt.has_ended, patience_s)
         return attempt.result()
     finally:
         if not attempt.has_ended:
@@ -107,20 +120,22 @@ def run(steps: Steps[T]) -> T:
 
 
 async def _perform_async(step: Step) -> Any:
-    if isinstance(step, Local):
-        return await step.run_async()
     if not isinstance(step, Send):
         assert not isinstance(step, Pause)
-        return await asyncio.sleep(step)
-    step.connection.check_open()
-    attempt = Attempt(step, (bell := Bell()).ring)
+        return await (step.run_async() if isinstance(step, Local) else asyncio.sleep(step))
+    connection, loop, event_loop = step.connection, own_loop(), asyncio.get_running_loop()
+    connection.check_open()
+    mailbox = connection.mailbox
+    if not mailbox or mailbox.event_loop is not event_loop or mailbox.loop is not loop:
+        mailbox = connection.mailbox = Mailbox(loop, event_loop)
+    attempt = Attempt(loop, step, mailbox.add)
     try:
-        attempt.loop.post(attempt.start)
-        await bell.wait_async(lambda: attempt.has_ended, step.limit_s + GRACE_S)
+        loop.post(attempt.start)
+        await mailbox.wait_for(attempt)
         return attempt.result()
     finally:
         if not attempt.has_ended:
-            attempt.loop.post(attempt.cancel)
+            loop.post(attempt.cancel)
 
 
 async def run_async(steps: Steps[T]) -> T:

@@ -11,7 +11,8 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from ..caching import forks
-from .connection import Attempt, Connection, Send
+from .attempts import Attempt, Send
+from .connection import Connection
 from .loop import Loop, Timer, log, own_loop
 from .native import Bell, gevent_hub, now
 from .retries import Pause, Steps
@@ -113,7 +114,7 @@ class Task:
 
     def _send(self, step: Send) -> None:
         try:
-            attempt: Attempt = Attempt(step, lambda: self._advance(attempt.result))
+            attempt = Attempt(self._loop, step, lambda ended: self._advance(ended.result))
         except Exception as error:
             return self._advance(functools.partial(_raise, error))
         self._stream = attempt if step.on_message else None

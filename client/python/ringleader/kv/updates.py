@@ -5,7 +5,7 @@ import inspect
 from collections.abc import Callable
 from typing import Any
 
-from .errors import ConditionFailedError, Error
+from .errors import CodecError, ConditionFailedError, Error
 from .operations import AnyBucket, read
 from .retries import ATTEMPT_S, Local, Steps, call
 from .values import Duration, lifetime_ms
@@ -36,7 +36,11 @@ def update(self: AnyBucket, key: str, function: Callable[[Any], Any], ttl: Durat
     found = yield from read(self, key)
     for _ in range(_RUNS_MAX):
         try:
-            new = yield _run(function, coding.decode(key, found.value) if found else None)
+            old = coding.decode(key, found.value) if found else None
+            if found and old is None:
+                raise CodecError(f"the key {key!r} of the bucket {self.name!r} holds a null, which the function of "
+                                 "`update` would take for a missing key; use `put` with `if_version`", self.name, key)
+            new = yield _run(function, old)
             data = None if new is None else coding.encode(new)
         except Exception:
             yield from _give_up(self, key, ticket)
