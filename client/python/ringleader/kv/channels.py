@@ -30,7 +30,7 @@ _GOAWAY = 7
 _FRAME_BYTES_MAX = 1 << 14
 _STREAM_WINDOW, _CONNECTION_WINDOW = 4 << 20, 16 << 20
 _LAST_STREAM = 1 << 30
-_STREAMS_MAX = 1000  # h2 counts the open streams of a connection for each new one.
+_STREAMS_MAX = 250  # h2 counts the open streams of a connection for each new one.
 _CONFIGURATION = h2.config.H2Configuration(validate_outbound_headers=False, normalize_outbound_headers=False,
                                            validate_inbound_headers=False, normalize_inbound_headers=False)
 _Setting = h2.settings.SettingCodes
@@ -78,7 +78,7 @@ class Channel:
         self._sending: dict[int, Stream] = {}
         self._closing: set[int] = set()  # streams without a caller, which the server has not ended yet
         self._next_stream, self._streams_max = 1, _STREAMS_MAX
-        self._takes_streams = True
+        self._loop, self._takes_streams, self._is_write_due = loop, True, False
         self._input = b""
         self._headers = [(b":method", b"POST"), (b":scheme", b"https" if context else b"http"),
                          (b":authority", address.encode())]
@@ -124,12 +124,19 @@ class Channel:
 
     def _resume_sending(self) -> None:
         for stream in list(self._sending.values()):
-            if self._http.outbound_flow_control_window <= 0:  # A thousand streams may wait for it after a failover.
+            if self._http.outbound_flow_control_window <= 0:  # Hundreds of streams may wait for it after a failover.
                 return
             if self._send_data(stream):
                 del self._sending[stream.number]
 
     def _write(self) -> None:
+        """Writes all frames of this turn of the loop with one system call."""
+        if not self._is_write_due:
+            self._is_write_due = True
+            self._loop.soon(self._write_now)
+
+    def _write_now(self) -> None:
+        self._is_write_due = False
         if data := self._http.data_to_send():
             self._socket.send(data)
 

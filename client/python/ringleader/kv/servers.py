@@ -39,7 +39,7 @@ class Servers:
         if loop is not self._loop:
             self._loop, self._routes = loop, [[] for _ in self._addresses]
         routes = self._routes[self._current]
-        for route in routes:
+        for route in reversed(routes):
             if not route.channel.is_retired and route.channel.has_room():
                 return route
         if self._folder:
