@@ -166,9 +166,15 @@ class Attempt:
 
     def on_result(self, message: bytes) -> None:
         self._shared = None
-        if not self._send.on_message:
-            self.on_message(message)
-        self.on_status("OK", "")
+        if self._send.on_message:
+            return self.on_status("OK", "")
+        self.on_message(message)
+        self._succeed()
+
+    def _succeed(self) -> None:
+        if self._cluster:
+            self._cluster.confirm(self.headers, self._dispatched_at)
+        self._end(None)
 
     def on_retired(self) -> None:
         """The attempt keeps its channel open until its end."""
@@ -177,9 +183,7 @@ class Attempt:
         if self.has_ended:
             return
         if code == "OK" and self._response is not None and not self._send.on_message:
-            if self._cluster:
-                self._cluster.confirm(self.headers, self._dispatched_at)
-            return self._end(None)
+            return self._succeed()
         if code == "FAILED_PRECONDITION" and self._cluster and self._cluster.adopt(details):
             if not self._has_changed_cluster:
                 self._has_changed_cluster = True

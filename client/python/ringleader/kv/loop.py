@@ -56,11 +56,11 @@ class Loop:
 
     def post(self, job: Job) -> None:
         """Runs the job on the loop, unless the loop is that of the parent process."""
-        forks.check()
         self._posted.append(job)
         # A system call lets the other thread take Python's lock, so only the first job of a turn makes one. An
         # interruption before the assignment costs one more.
         if (turn := self._turn) != self._woken_turn:
+            forks.check()  # A child must not wake its parent.
             try:
                 self._waking.send(b"!")
             except OSError:  # It has enough to wake it.

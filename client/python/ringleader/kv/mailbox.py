@@ -16,9 +16,10 @@ class Mailbox:
         self._waiting: dict[Attempt, asyncio.Future[None]] = {}
         self._has_timer = False
 
-    def wait_for(self, attempt: Attempt) -> "asyncio.Future[None]":
+    def start(self, attempt: Attempt) -> "asyncio.Future[None]":
         """Returns a future that is done when the attempt has ended, or when its caller's patience has."""
         future = self._waiting[attempt] = self.event_loop.create_future()
+        self.loop.post(attempt.start)
         if not self._has_timer:
             self.event_loop.call_later(GRACE_S, self._wake_overdue)
             self._has_timer = True
@@ -39,7 +40,10 @@ class Mailbox:
                 future.set_result(None)
 
     def _wake_overdue(self) -> None:
-        self._wake([attempt for attempt in self._waiting if attempt.patience_s() <= 0])
+        overdue = [attempt for attempt in self._waiting if attempt.patience_s() <= 0]
+        for attempt in overdue:
+            self.loop.post(attempt.cancel)
+        self._wake(overdue)
         self._has_timer = bool(self._waiting)
         if self._has_timer:
             self.event_loop.call_later(GRACE_S, self._wake_overdue)

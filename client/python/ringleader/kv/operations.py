@@ -40,11 +40,11 @@ class BucketBase(Generic[V, W]):
     def _call(self, method: str, **fields: Any) -> Steps[Any]:
         return call(self._connection, method, getattr(messages, f"{method}Request")(bucket=self.name, **fields))
 
-    def _write(self, method: str, key: str, **fields: Any) -> Steps[Any]:
+    def _write(self, method: str, request: Any) -> Steps[Any]:
         try:
-            return (yield from self._call(method, key=key, **fields))
+            return (yield from call(self._connection, method, request))
         except ConditionFailedError as error:
-            error.bucket, error.key = self.name, key
+            error.bucket, error.key = self.name, request.key
             raise
 
 
@@ -91,11 +91,10 @@ def _cached(self: AnyBucket, method: str, subject: object, parse: Callable[[byte
 
 def fetch(self: AnyBucket, key: str) -> Steps[Value[bytes] | None]:
     """Reads a key after a miss in this process."""
-    if self._cache:
-        request = messages.GetRequest(bucket=self.name, key=key)
-        if copy := (yield from self._cache.fetch("Get", key, request, _parse_value)):
-            return copy()
-    return value_of((yield from self._call("Get", key=key)))
+    request = messages.GetRequest(bucket=self.name, key=key)
+    if self._cache and (copy := (yield from self._cache.fetch("Get", key, request, _parse_value))):
+        return copy()
+    return value_of((yield from call(self._connection, "Get", request)))
 
 
 def read(self: AnyBucket, key: str) -> Steps[Value[bytes] | None]:
@@ -105,14 +104,14 @@ def read(self: AnyBucket, key: str) -> Steps[Value[bytes] | None]:
 
 
 def put(self: AnyBucket, key: str, value: Any, ttl: Duration | None, if_absent: bool,
-        if_version: int | None) -> Steps[None]:
-    yield from self._write("Put", key, value=self._coding.encode(value), ttl_ms=lifetime_ms(ttl), if_absent=if_absent,
-                           if_version=if_version)
+        if_version: int | None) -> Steps[object]:
+    return self._write("Put", messages.PutRequest(bucket=self.name, key=key, value=self._coding.encode(value),
+                                                  ttl_ms=lifetime_ms(ttl), if_absent=if_absent, if_version=if_version))
 
 
 def delete(self: AnyBucket, key: str, *, if_version: int | None = None) -> Steps[None]:
     """Deletes the key. Without `if_version`, it also succeeds if the key is missing."""
-    yield from self._write("Delete", key, if_version=if_version)
+    yield from self._write("Delete", messages.DeleteRequest(bucket=self.name, key=key, if_version=if_version))
 
 
 def increment(self: AnyBucket, key: str, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
@@ -122,13 +121,14 @@ def increment(self: AnyBucket, key: str, by: int = 1, *, ttl: Duration | None = 
 
 def increment_counter(self: AnyBucket, key: str, by: int = 1, *, ttl: Duration | None = None) -> Steps[Count]:
     """Increments the key, and returns the sum with its expiry."""
-    response = yield from self._write("Increment", key, by=by, ttl_ms=lifetime_ms(ttl))
+    request = messages.IncrementRequest(bucket=self.name, key=key, by=by, ttl_ms=lifetime_ms(ttl))
+    response = yield from self._write("Increment", request)
     return Count(response.value, expiry_of(response.expires_at_ms))
 
 
 def touch(self: AnyBucket, key: str, ttl: Duration | None) -> Steps[None]:
     """Gives the value a new lifetime; None is unlimited. Raises ConditionFailedError if the key is missing."""
-    yield from self._write("Touch", key, ttl_ms=lifetime_ms(ttl))
+    yield from self._write("Touch", messages.TouchRequest(bucket=self.name, key=key, ttl_ms=lifetime_ms(ttl)))
 
 
 def batch_get(self: AnyBucket, keys: Iterable[str]) -> Steps[list[Value[Any] | None]]:

@@ -119,37 +119,41 @@ def run(steps: Steps[T]) -> T:
         return end.value
 
 
-async def _perform_async(step: Step) -> Any:
-    if not isinstance(step, Send):
-        assert not isinstance(step, Pause)
-        return await (step.run_async() if isinstance(step, Local) else asyncio.sleep(step))
-    connection, loop, event_loop = step.connection, own_loop(), asyncio.get_running_loop()
-    connection.check_open()
-    mailbox = connection.mailbox
+def _mailbox_of(connection: Connection) -> Mailbox:
+    mailbox, loop, event_loop = connection.mailbox, own_loop(), asyncio.get_running_loop()
     if not mailbox or mailbox.event_loop is not event_loop or mailbox.loop is not loop:
         mailbox = connection.mailbox = Mailbox(loop, event_loop)
-    attempt = Attempt(loop, step, mailbox.add)
-    try:
-        loop.post(attempt.start)
-        await mailbox.wait_for(attempt)
-        return attempt.result()
-    finally:
-        if not attempt.has_ended:
-            loop.post(attempt.cancel)
+    return mailbox
+
+
+async def _perform_async(step: Step) -> Any:
+    assert not isinstance(step, (Send, Pause))
+    return await (step.run_async() if isinstance(step, Local) else asyncio.sleep(step))
 
 
 async def run_async(steps: Steps[T]) -> T:
+    attempt = None
     try:
         step = next(steps)
         while True:
             try:
-                result = await _perform_async(step)
+                if isinstance(step, Send):
+                    step.connection.check_open()
+                    mailbox = _mailbox_of(step.connection)
+                    attempt = Attempt(mailbox.loop, step, mailbox.add)
+                    await mailbox.start(attempt)
+                    result = attempt.result()
+                else:
+                    result = await _perform_async(step)
             except Exception as error:
                 step = steps.throw(error)
             else:
                 step = steps.send(result)
     except StopIteration as end:
         return end.value
+    finally:
+        if attempt and not attempt.has_ended:
+            attempt.loop.post(attempt.cancel)
 
 
 def blocking(operation: Callable[P, Steps[T]]) -> Callable[P, T]:
