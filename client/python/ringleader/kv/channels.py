@@ -24,9 +24,10 @@ REFUSED, TOO_LARGE = "REFUSED", "TOO_LARGE"
 _CODES_OF_HTTP = {b"400": "INTERNAL", b"401": "UNAUTHENTICATED", b"403": "PERMISSION_DENIED", b"404": "UNIMPLEMENTED",
                   b"413": TOO_LARGE}
 _SERVICE = b"/ringleader.kv.v1.KeyValue/"
-_FRAME_HEAD = struct.Struct(">I5x")  # the length with the type
+_FRAME_HEAD = struct.Struct(">IxI")  # the length with the type, and the stream
+_NUMBER = struct.Struct(">I")
 _MESSAGE_HEAD = struct.Struct(">xI")  # the length
-_GOAWAY = 7
+_GOAWAY, _WINDOW_UPDATE = 7, 8
 _FRAME_BYTES_MAX = 1 << 14
 _STREAM_WINDOW, _CONNECTION_WINDOW = 4 << 20, 16 << 20
 _LAST_STREAM = 1 << 30
@@ -77,6 +78,7 @@ class Channel:
         self._streams: dict[int, Stream] = {}
         self._sending: dict[int, Stream] = {}
         self._closing: set[int] = set()  # streams without a caller, which the server has not ended yet
+        self._grants: dict[int, int] = {}  # bytes of window that h2 does not know yet, by stream; 0 is the connection
         self._next_stream, self._streams_max = 1, _STREAMS_MAX
         self._loop, self._takes_streams, self._is_write_due = loop, True, False
         self._input = b""
@@ -117,15 +119,31 @@ class Channel:
     def _send_data(self, stream: Stream) -> bool:
         """Returns whether flow control has let all of it pass."""
         unsent = stream.unsent
-        while unsent and (size := min(self._http.local_flow_control_window(stream.number), _FRAME_BYTES_MAX)) > 0:
+        while unsent and (size := min(self._window_of(stream), _FRAME_BYTES_MAX)) > 0:
             self._http.send_data(stream.number, bytes(unsent[:size]), stream.is_last and len(unsent) <= size)
             del unsent[:size]
         return not unsent
 
+    def _window_of(self, stream: Stream) -> int:
+        """Gives h2 the sum of the window updates only when they are needed.
+
+        A server of gRPC sends two for each message, which would take h2 longer than the response does.
+        """
+        if self._http.local_flow_control_window(stream.number) < len(stream.unsent):
+            for number in (0, stream.number):
+                if grant := self._grants.pop(number, 0):
+                    head = _FRAME_HEAD.pack(_NUMBER.size << 8 | _WINDOW_UPDATE, number)
+                    self._http.receive_data(head + _NUMBER.pack(grant))
+        return self._http.local_flow_control_window(stream.number)
+
+    def _take_grant(self, number: int, grant: int) -> None:
+        if not number or number in self._streams:
+            self._grants[number] = self._grants.get(number, 0) + grant
+            if self._sending:
+                self._resume_sending()
+
     def _resume_sending(self) -> None:
         for stream in list(self._sending.values()):
-            if self._http.outbound_flow_control_window <= 0:  # Hundreds of streams may wait for it after a failover.
-                return
             if self._send_data(stream):
                 del self._sending[stream.number]
 
@@ -145,6 +163,7 @@ class Channel:
         if stream.unsent:
             return self.cancel(stream)
         del self._streams[stream.number]
+        self._grants.pop(stream.number, None)
         self._closing.add(stream.number)
         self._http.end_stream(stream.number)
         self._write()
@@ -153,6 +172,7 @@ class Channel:
     def cancel(self, stream: Stream) -> None:
         if self._streams.pop(stream.number, None):
             self._sending.pop(stream.number, None)
+            self._grants.pop(stream.number, None)
             with contextlib.suppress(h2.exceptions.NoSuchStreamError):  # Both sides have ended it.
                 self._http.reset_stream(stream.number, h2.errors.ErrorCodes.CANCEL)
             self._write()
@@ -190,13 +210,16 @@ class Channel:
         data, place, self.heard_at = self._input + data, 0, now()
         try:
             while len(data) - place >= _FRAME_HEAD.size:
-                length, kind = divmod(_FRAME_HEAD.unpack_from(data, place)[0], 256)
+                length_and_kind, number = _FRAME_HEAD.unpack_from(data, place)
+                length, kind = divmod(length_and_kind, 256)
                 if length > _FRAME_BYTES_MAX:
                     raise OSError("the server does not speak gRPC, or only with TLS")
                 if (end := place + _FRAME_HEAD.size + length) > len(data):
                     break
-                if kind == _GOAWAY:
-                    self._take_goaway(*struct.unpack_from(">I", data, place + _FRAME_HEAD.size))
+                if kind == _WINDOW_UPDATE:
+                    self._take_grant(number, *_NUMBER.unpack_from(data, place + _FRAME_HEAD.size))
+                elif kind == _GOAWAY:
+                    self._take_goaway(*_NUMBER.unpack_from(data, place + _FRAME_HEAD.size))
                 else:
                     for event in self._http.receive_data(data[place:end]):
                         self._take_event(event)
@@ -219,8 +242,6 @@ class Channel:
             self._http.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
             if stream:
                 self._take_data(stream, event.data)
-        elif isinstance(event, events.WindowUpdated):
-            self._resume_sending()
         elif isinstance(event, (events.ResponseReceived, events.TrailersReceived)) and stream:
             self._take_headers(stream, dict(event.headers))
         elif isinstance(event, (events.StreamEnded, events.StreamReset)):
