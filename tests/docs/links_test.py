@@ -52,6 +52,12 @@ class LinksTest(unittest.TestCase):
         listed = {index, *(target for target, _ in links(index))}
         self.assertEqual(set((ROOT / "docs").rglob("*.md")) - listed, set())
 
+    def test_no_page_outside_the_reference_is_long(self) -> None:
+        # Released alert rules name the page of alerts, so it cannot move into the folder of the reference.
+        reference = {*ROOT.glob("docs/reference/*.md"), ROOT / "docs/operations/alerts.md"}
+        words = {page: len(page.read_text(encoding="utf-8").split()) for page in ROOT.glob("docs/**/*.md")}
+        self.assertEqual([page for page, count in words.items() if count > 2000 and page not in reference], [])
+
     def test_the_names_in_released_programs_still_lead_somewhere(self) -> None:
         for link in RELEASED:
             name, _, anchor = link.partition("#")

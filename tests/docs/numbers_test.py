@@ -78,26 +78,40 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("waits up to {} for an unresponsive node", f"{ROUTER} attempt_timeout"),
         ("after {} of silence", "replication/replica/snapshot_sender.h silence_max"),
     ],
-    "key-value.md": [
+    "buckets/values.md": [
         ("any bytes up to {}", "client/include/ringleader/bucket.h kValueBytesMax"),
+        ("fails after {} runs", "client/key_value/bucket_updates.cc kUpdateAttemptsMax"),
+    ],
+    "buckets/prefixes.md": [
         ("its keys have at most {} bytes", BUCKET_KEYS[1]),
         ("It refuses more than {}", "client/key_value/bucket_prefixes.cc kEntriesBytesMax"),
-        ("for about {} and up to {} partitions", "tools/standalone/agent/bucket_reads.cc kAgentListBytesMax",
-         "client/key_value/prefixes/prefix_reader.h kCachedPartsMax"),
         ("up to {} entries, and ends early after {}", "client/key_value/prefixes/prefix_pages.cc kPageEntriesMax",
          "client/key_value/prefixes/prefix_pages.cc kPageEntriesBytes"),
-        ("After {} lost runs", "client/key_value/bucket_updates.cc kUpdateAttemptsMax"),
-        ("A batch has up to {} changes", "client/key_value/feed/change_follower.cc kBatchChangesMax"),
         ("deletes each {} keys", "client/key_value/bucket_items.h kTransactionKeysMax"),
+    ],
+    "cache.md": [
+        ("for about {} and up to {} partitions", "tools/standalone/agent/bucket_reads.cc kAgentListBytesMax",
+         "client/key_value/prefixes/prefix_reader.h kCachedPartsMax"),
+        ("up to {} caching clients", "node/lease/cache_sessions.h sessions_max"),
+    ],
+    "buckets/transactions.md": [
         ("up to {} keys with up to {}", "client/key_value/bucket_items.h kTransactionKeysMax",
          f"{TRANSACTION} item_bytes_max"),
+    ],
+    "buckets/feeds.md": [
+        ("A batch has up to {} changes", "client/key_value/feed/change_follower.cc kBatchChangesMax"),
+    ],
+    "buckets/watches.md": [
         ("beyond {} caching clients of one node", "node/lease/cache_sessions.h sessions_max"),
         ("Above {}, the poll", "client/key_value/watches/watched_reads.h kSmallResultBytesMax"),
         ("A watched prefix may have {}", "client/key_value/watches/watched_reads.h kWatchedBytesMax"),
-        ("which is {} unless an option", "client/include/ringleader/lock.h term 0.001"),
         ("polls every {}", f"{WATCH} kUnleasedPauseMax"),
+    ],
+    "buckets/locks.md": [
+        ("The term is {} unless an option", "client/include/ringleader/lock.h term 0.001"),
+    ],
+    "buckets/commands.md": [
         ("not used for {}", "tools/ctl/key_value/lock_table.cc unused_s"),
-        ("shows every {} that it", "client/key_value/locks/lock_queue.cc kLinePeriod"),
     ],
     "dynamodb.md": [
         ("holds its outcome, for {}", f"{RECEIPTS} lifetime"),
@@ -118,9 +132,6 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
     ],
     "../coordinator/scale.md": [
         ("{} partitions of {} hold", f"{METADATA} kPartitionsMax", "coordinator/placement/split_reasons.h bytes"),
-    ],
-    "../CHANGELOG.md": [
-        ("After {} failed attempts", "client/key_value/watches/watched_reads.cc kTornReadsMax"),
     ],
 }
 

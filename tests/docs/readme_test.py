@@ -1,7 +1,6 @@
 """Runs the README's examples against a real cluster, and against one process.
 
 tests/compose/up_test.sh covers deploy/up and deploy/down, and tests/compose/entrance_test.py the part on compose.
-snippets_test.py compiles the C++ example, and tests/packages/packages_test.py runs it.
 tests/cluster/key_value/python_installed_test.py runs the example of the Python package.
 """
 
@@ -72,7 +71,7 @@ class ReadmeTest(unittest.TestCase):
         gateway = f"127.0.0.1:{free_port()}"
         with Cluster(nodes=3, partitions=4, coordinator_options=("--dynamodb-listen", gateway)) as cluster:
             self.run_script(cluster.coordinators, PUT_THE_THEME)
-            printed = self.run_script(cluster.coordinators, example("docs/key-value.md", "ringctl"))
+            printed = self.run_script(cluster.coordinators, example("docs/buckets/commands.md", "ringctl"))
             self.assertEqual(sorted(printed.splitlines()),
                              ["1", "32", "5", "secret", *["services/web/1\t10.0.0.1"] * 2, "theme"])
             printed = self.run_script(cluster.coordinators, example("docs/first-table.md", "ringctl"))
