@@ -160,7 +160,7 @@ SUITES = [
     folder("sick", "Real servers with a cut link, dropped large packets, a hung disk, a full log pipe or no DNS",
            "network"),
     folder("monitoring", "A real Prometheus, the alerts and the dashboard", "prometheus"),
-    Suite("docs", "The manual's links, references, commands and C++ snippets", scripts("docs"), 100, "sdks", FULL,
+    Suite("docs", "The manual's links, references, commands and C++ snippets", scripts("docs"), 200, "reference", FULL,
           waits=True, reads_whole_tree=True),
     Suite("release", "The archive, the npm package, the wheel and the Debian packages, and the examples on them",
           scripts("packages", without="images"), 400, "examples sdks packaging", FULL, waits=True,

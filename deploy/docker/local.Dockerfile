@@ -1,4 +1,4 @@
-# The image that replaces amazon/dynamodb-local in a compose file (docs/local.md).
+# The image that replaces amazon/dynamodb-local in a compose file (docs/dynamodb-local.md).
 #
 #   docker build -f deploy/docker/local.Dockerfile -t ringleader-local deploy/docker
 ARG BASE=ringleader

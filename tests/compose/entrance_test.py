@@ -64,9 +64,9 @@ class EntranceTest(unittest.TestCase):
 
     def readme(self) -> None:
         self.follow("README.md", "docker compose up")
-        self.follow("README.md", "cmake --install")
-        self.follow("README.md", "build/examples/chat &")
-        self.await_hits("README.md", is_on_host=True)
+        self.follow("docs/cpp-service.md", "cmake --install")
+        self.follow("docs/cpp-service.md", "build/examples/chat &")
+        self.await_hits("docs/cpp-service.md", is_on_host=True)
         self.assertEqual(self.follow("docs/first-table.md", "ringctl table create").count("Sinnerman"), 3)
         self.assertIn("Sinnerman", self.follow("docs/first-table.md", "aws dynamodb"))
 

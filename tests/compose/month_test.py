@@ -53,7 +53,7 @@ class MonthTest(unittest.TestCase):
         cluster.use_default_ports()
         cluster.environment["RING_COMPOSE_PARTITIONS"] = "8"
         cluster.copy_programs()
-        cluster.shell(documented("README.md", "cmake --install"))
+        cluster.shell(documented("docs/cpp-service.md", "cmake --install"))
         self.shorten_durations()
         cluster.run("chown", "-R", f"{OPERATOR}:{OPERATOR}", ".")
         self.items: list[dict[str, str]] = []

@@ -76,7 +76,8 @@ class PackagesTest(unittest.TestCase):
     @in_depth
     def test_4_the_program_of_the_readme_builds_with_cmake_and_pkg_config(self) -> None:
         self.root.install("/debs/libringleader-dev_*.deb g++ cmake make pkg-config")
-        body = re.findall(r"^```cpp\n(.*?)^```", (ROOT / "README.md").read_text(encoding="utf-8"), re.M | re.S)[0]
+        page = (ROOT / "docs/cpp-service.md").read_text(encoding="utf-8")
+        body = re.findall(r"^```cpp\n(.*?)^```", page, re.M | re.S)[0]
         app = self.root.path / "app"
         app.mkdir()
         (app / "CMakeLists.txt").write_text(PROJECT)

@@ -1,4 +1,4 @@
-"""Installs the archive, the npm package and the wheel of deploy/release, and uses them as docs/local.md shows.
+"""Installs the archive, the npm package and the wheel of deploy/release, and uses them as the manual shows.
 
 RING_TEST_DIST names a folder with those files. Without it, they are made from build/bin. ArchiveTest needs root.
 """
@@ -50,7 +50,7 @@ class ProjectTest(unittest.TestCase):
                            "npm_config_update_notifier": "false"}
         shutil.copy(HERE / "shop.yml", cls.folder / "serverless.yml")
         (cls.folder / "orders.csv").write_text("id\nseeded\n")
-        page = (ROOT / "docs/local.md").read_text()
+        page = (ROOT / "docs/dynamodb-local.md").read_text()
         for name, text in re.findall(r"^```\w+\n(?://|#) (\S+)\n(.*?)^```", page, re.M | re.S):
             (cls.folder / name).write_text(text)
         dist = released_files(part)

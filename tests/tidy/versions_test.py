@@ -10,7 +10,7 @@ PLACES = {"client/python/pyproject.toml": r'(?m)^version = "(.*)"',
           "client/javascript/package.json": r'"version": "(.*)"',
           "deploy/helm/ringleader/Chart.yaml": r"(?m)^(?:version|appVersion): (.*)",
           "CHANGELOG.md": r"\A# Changelog\s+## (.*)",
-          "docs/local.md": r"ringleader-local:([\d.]+)",
+          "docs/dynamodb-local.md": r"ringleader-local:([\d.]+)",
           "docs/operations/kubernetes.md": r"/ringleader:([\d.]+)"}
 
 

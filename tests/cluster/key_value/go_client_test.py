@@ -1,7 +1,6 @@
 """Protects the Go package kv: its own tests, real servers, the released module, the manual and the example."""
 
 import os
-import re
 import shutil
 import signal
 import subprocess
@@ -13,6 +12,7 @@ from pathlib import Path
 
 from python_client import HERE, WAIT_S, until
 
+import bucket_pages
 from cluster import BIN, ROOT, Cluster
 from gateway_process import Gateway
 from grpc_balancer import start_balancer
@@ -107,11 +107,15 @@ class InstalledTest(unittest.TestCase):
         return folder / name
 
     def test_the_examples_of_the_manual_run(self) -> None:
-        blocks = re.findall(r"^```go\n(.*?)^```", Path(ROOT, "docs/key-value.md").read_text(), re.M | re.S)
-        self.assertGreater(len(blocks), 5)
-        imports, _, snippets = "".join(blocks).partition("\n")
+        pages = [f"{{\n{page}}}\n" for page in bucket_pages.examples("go")]
+        self.assertGreater(len(pages), 5)
+        imports, _, snippets = "".join([bucket_pages.connection("go"), *pages]).partition("\n")
         program = self.build("manual", MANUAL.replace("IMPORTS", imports).replace("SNIPPETS", snippets))
-        self.assertRegex(run(program, **variables_of(self.enterContext(OneProcess()))), "the leader is .*\nthe end\n$")
+        printed = run(program, **variables_of(self.enterContext(OneProcess())))
+        self.assertRegex(printed, "(?s)the leader is .*\nthe end\n$")
+        for name, text in bucket_pages.files("buckets/tests.md", "go").items():
+            (program.parent / name).write_text(text)
+        self.assertIn("--- PASS", go("test", "-race", "-v", folder=program.parent, RINGLEADER_BIN=str(BIN)))
 
     def test_the_scheduler_is_replaced_while_python_follows(self) -> None:
         program = self.build("scheduler", (EXAMPLE / "main.go").read_text())

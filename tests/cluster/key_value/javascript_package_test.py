@@ -1,6 +1,5 @@
 """Protects what is particular to the npm package: its own tests, its schema, and the manual from an installed copy."""
 
-import re
 import shutil
 import tempfile
 import unittest
@@ -8,6 +7,7 @@ from pathlib import Path
 
 from python_client import HERE
 
+import bucket_pages
 from cluster import BIN, ROOT
 from one_process import OneProcess
 from suite import install_packages
@@ -69,14 +69,14 @@ class PackageTest(unittest.TestCase):
         # npm installs only the root of a repository, so the manual clones it first.
         run("git", "clone", (scratch / "repository").as_uri(), "clone", folder=scratch)
         packed = run("npm", "pack", "--offline", source, folder=scratch).split()[-1]
-        blocks = re.findall(r"^```js\n(.*?)^```", Path(ROOT, "docs/key-value.md").read_text(), re.M | re.S)
+        blocks = [bucket_pages.connection("js"), *(f"{{\n{page}}}\n" for page in bucket_pages.examples("js"))]
         self.assertGreater(len(blocks), 5)
         for name, origin in (("file", scratch / packed), ("git", scratch / "clone/client/javascript")):
             (project := scratch / name).mkdir()
             (project / "package.json").write_text("{}")
             run("npm", "install", "--offline", "--no-audit", "--install-links", origin, folder=project)
-            (project / "manual.mjs").write_text("".join(blocks))
+            (project / "manual.mjs").write_text("".join(blocks) + 'console.log("the end");')
             with OneProcess() as server:
                 printed = run("node", "manual.mjs", folder=project,
                               **{**self.variables, "RING_COORDINATORS": server.printed["gRPC"]})
-            self.assertRegex(printed, "the leader is 10.0.0.1:80\n$")
+            self.assertRegex(printed, "(?s)the leader is 10.0.0.1:80\n.*the end\n$")

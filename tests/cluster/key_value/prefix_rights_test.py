@@ -13,7 +13,7 @@ import ringleader
 from cluster import BIN, ROOT, Cluster
 from ringleader import AccessDeniedError, Credentials
 
-POLICY = re.findall(r"^```json\n(.*?)^```", Path(ROOT, "docs/key-value.md").read_text(), re.M | re.S)[-1]
+POLICY = re.findall(r"^```json\n(.*?)^```", Path(ROOT, "docs/reference/permissions.md").read_text(), re.M | re.S)[0]
 DENIAL = {"Effect": "Deny", "Action": "*", "Resource": "*",
           "Condition": {"ForAnyValue:StringLike": {"dynamodb:LeadingKeys": "web/secret/*"}}}
 

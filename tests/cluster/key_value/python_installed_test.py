@@ -11,6 +11,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+import bucket_pages
 from python_client import PACKAGE, REQUIREMENTS, ROOT, WAIT_S, until
 
 from one_process import OneProcess
@@ -87,8 +88,9 @@ class InstalledTest(unittest.TestCase):
             self.assertEqual(printed, "ringleader.data.v1\n")
 
     def test_the_examples_of_the_manual_run(self):
-        blocks = re.findall(r"^```python\n(.*?)^```", Path(ROOT, "docs/key-value.md").read_text(), re.M | re.S)
-        self.assertGreater(len(blocks), 5)
+        pages = [f"exec({page!r}, {{'kv': kv, 'ringleader': ringleader}})" for page in bucket_pages.examples("python")]
+        self.assertGreater(len(pages), 5)
+        blocks = [bucket_pages.connection("python"), *pages]
         # Debian's boto3 is older than the variable.
         endpoint = ("import boto3, functools, os\n"
                     "boto3.client = functools.partial(boto3.client, endpoint_url=os.environ['AWS_ENDPOINT_URL'])")

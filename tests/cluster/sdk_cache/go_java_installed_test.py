@@ -63,7 +63,7 @@ class InstalledTest(unittest.TestCase):
 
     def write_snippets(self, language, target):
         """services_test.py runs the recipe for Spring Boot."""
-        found = [block for block in blocks("cache.md", language) if "@Bean" not in block]
+        found = blocks("sdk-cache.md", language)
         imports = [block for block in found if block.startswith("import ")]
         snippets = "".join(each for each in found if each not in imports).replace("127.0.0.1:7000", self.coordinators)
         template = (HERE / "manual" / f"{target.name}.in").read_text()
@@ -71,7 +71,7 @@ class InstalledTest(unittest.TestCase):
 
     def test_the_manual_names_the_oldest_go_sdk(self):
         (oldest,) = re.findall(r"service/dynamodb (v\S+)", Path(ROOT, "client/go/go.mod").read_text())
-        self.assertIn(oldest, Path(ROOT, "docs/cache.md").read_text())
+        self.assertIn(oldest, Path(ROOT, "docs/sdk-cache.md").read_text())
 
     def test_the_go_snippets_have_hits_with_the_module_from_git(self):
         folder = self.go_project("go-manual")

@@ -112,7 +112,7 @@ class SpringBootTest(Service, unittest.TestCase):
     def build(folder):
         programs = Path(conda_package("openjdk=21"), "bin")  # Debian's Java has no virtual threads.
         libraries = java_libraries(HERE / "services/spring/pom.xml")
-        (recipe,) = (block for block in blocks("cache.md", "java") if "@Bean" in block)
+        (recipe,) = (block for block in blocks("sdk-frameworks.md", "java") if "@Bean" in block)
         source = folder / "Shop.java"
         source.write_text((HERE / "services/spring/Shop.java.in").read_text().replace("// RECIPE", recipe))
         run(programs / "javac", *(f"-J{option}" for option in JAVA_OPTIONS), "-parameters", "-proc:none", "-cp",
