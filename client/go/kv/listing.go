@@ -169,8 +169,8 @@ func (b *Bucket) DeletePrefix(ctx context.Context, prefix string) (uint64, error
 		return 0, err
 	}
 	timeout := 10 * time.Minute
-	if _, hasDeadline := ctx.Deadline(); hasDeadline {
-		timeout = 0
+	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+		timeout = time.Until(deadline) + time.Second // The context ends first, and so names the cause.
 	}
 	request, response := &kvpb.DeletePrefixRequest{Bucket: b.name, Prefix: prefix}, &kvpb.DeletePrefixResponse{}
 	err := b.client.send(ctx, kvpb.KeyValue_DeletePrefix_FullMethodName, request, response, 0, timeout)

@@ -180,7 +180,7 @@ class DynamoDb(Interface):
 class Console(DynamoDb):
     """A write needs the version of an existing item."""
 
-    exempt = {**DynamoDb.exempt, "batches": "The console and the shared calls of `kv.proto` read one item at a time."}
+    exempt = {**DynamoDb.exempt, "batches": "The console and the stream of calls in `kv.proto` read one item in each call."}
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -195,6 +196,8 @@ func (b bucket[T]) write(c *command) (any, error) {
 	switch c.Op {
 	case "put":
 		return nil, b.Put(c.ctx, c.Key, b.valueOf(c.Value), options...)
+	case "put_many":
+		return nil, b.putMany(c)
 	case "delete":
 		return nil, b.raw.Delete(c.ctx, c.Key, conditions...)
 	case "increment":
@@ -258,6 +261,17 @@ func (b bucket[T]) add(transaction kv.AnyTransaction, step []any) committer {
 	default:
 		return own.Delete(key)
 	}
+}
+
+func (b bucket[T]) putMany(c *command) (first error) {
+	value, results := bytes.Repeat([]byte("x"), c.Size), make(chan error)
+	for number := range c.Count {
+		go func() { results <- b.raw.Put(c.ctx, c.Prefix+strconv.Itoa(number), value) }()
+	}
+	for range c.Count {
+		first = cmp.Or(first, <-results)
+	}
+	return first
 }
 
 // commitAcross begins the transaction in the first bucket that a step names.

@@ -24,7 +24,7 @@ type command struct {
 	Keys                                           json.RawMessage
 	Puts                                           map[string]any
 	Steps                                          [][]any
-	Timeout, Term, TTL, Count                      int
+	Timeout, Term, TTL, Count, Size                int
 	Wait, By, Limit                                *int
 	Cache, Ordered, History, Reverse, Remove, Fail bool
 	MustExist                                      bool   `json:"must_exist"`
