@@ -110,7 +110,7 @@ func (c *Client) callWithin(ctx context.Context, method string, request, respons
 			write.Attempt = uint32(number)
 		}
 		outcome, err := c.sendOn(ctx, method, request, response, terms{attemptTimeout, left, sent == 0})
-		if err == nil || errors.Is(err, ErrConditionFailed) || errors.Is(err, ErrInvalid) {
+		if err == nil || errors.Is(err, ErrConditionFailed) || errors.Is(err, ErrInvalid) && !errors.Is(err, errProxyLimit) {
 			return err
 		}
 		wasSent := sent > 0

@@ -35,6 +35,7 @@ var (
 	ErrClosed = errors.New("the client is closed")
 
 	errUnexpected = errors.New("unexpected answer")
+	errProxyLimit = fmt.Errorf("%w", ErrInvalid)
 	errAborted    = fmt.Errorf("%w", ErrUnavailable)
 )
 
@@ -71,7 +72,7 @@ func isTooLargeForProxy(err error) bool {
 func errorOf(address string, err error) error {
 	code, message := status.Code(err), status.Convert(err).Message()
 	if isTooLargeForProxy(err) {
-		return failure(ErrInvalid, "the proxy at %s has refused the request as too large (HTTP status 413); send less at "+
+		return failure(errProxyLimit, "the proxy at %s has refused the request as too large (HTTP status 413); send less at "+
 			"once, or raise its limit, which is client_max_body_size in nginx", address)
 	}
 	switch code {

@@ -178,18 +178,22 @@ func (e *exchange) open(sent headers) {
 	defer e.mutex.Unlock()
 	if err != nil {
 		stop()
-		for _, call := range e.waiting {
-			if !call.hasEnded {
-				call.end(nil, err)
-			}
-		}
-		e.waiting = nil
+		e.endWaiting(err)
 		return
 	}
 	stream := &callStream{grpc: opened, stop: stop, headers: sent, calls: map[uint32]*sharedCall{}, wroteAt: sinceStart()}
 	e.streams = append(e.streams, stream)
 	e.sweepBy(stream.wroteAt + sweepPauseMax)
 	go e.read(stream)
+}
+
+func (e *exchange) endWaiting(err error) {
+	for _, call := range e.waiting {
+		if !call.hasEnded {
+			call.end(nil, err)
+		}
+	}
+	e.waiting = nil
 }
 
 func (e *exchange) read(stream *callStream) {
@@ -205,6 +209,7 @@ func (e *exchange) read(stream *callStream) {
 	defer e.mutex.Unlock()
 	if err = stream.errorOfCalls(err); err == errGoAlone {
 		e.channel.aloneUntil.Store(int64(sinceStart() + alonePause))
+		e.endWaiting(err)
 	}
 	for _, call := range stream.calls {
 		call.end(nil, err)
