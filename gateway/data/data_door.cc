@@ -101,7 +101,7 @@ class DataDoor::Path final : public DataPath {
     door_.activity_->Observe(request, &done);
     Worker& chosen = door_.worker(door_.NumberOfWorker(request, number_));
     if (&chosen != &home_) {
-      done = [&home = home_, &chosen, reply = std::move(done)](Response response) mutable {
+      done = [&home = home_, &chosen, reply = std::move(done)](Response&& response) mutable {
         if (!chosen.executor().IsCurrent()) return reply(std::move(response));
         home.executor().Post([later = std::move(reply), answer = std::move(response)]() mutable {
           later(std::move(answer));

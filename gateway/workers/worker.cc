@@ -21,7 +21,7 @@ constexpr Duration kIndexQuestionTimeout = std::chrono::seconds(2);
 constexpr size_t kIndexQuestionsMax = 256;
 
 // A gateway's caller does not route, so it has no use for a wrong route or schema.
-Response Outward(Response response) {
+void MakeOutward(Response& response) {
   response.clear_route_hint();
   if (response.error() == data::v1::ERROR_WRONG_ROUTE ||
       response.error() == data::v1::ERROR_WRONG_SCHEMA) {
@@ -30,7 +30,6 @@ Response Outward(Response response) {
   if (response.error() == data::v1::ERROR_RESOURCE_EXHAUSTED && response.retry_after_ms() == 0) {
     response.set_retry_after_ms(kThrottledRetryMs);
   }
-  return response;
 }
 
 }  // namespace
@@ -94,8 +93,9 @@ void Worker::ExecuteFrom(Worker& home, flow::Callers callers, data::v1::Request 
                          client::ResponseCallback done) {
   if (!serves_) return done(UnavailableResponse(request.id(), Refusal()));
   request.set_relayed(true);
-  client::ResponseCallback outward = [done = std::move(done)](Response response) mutable {
-    done(Outward(std::move(response)));
+  client::ResponseCallback outward = [done = std::move(done)](Response&& response) mutable {
+    MakeOutward(response);
+    done(std::move(response));
   };
   if (!client::IndexNameOf(request).empty()) {
     executor_->Post([this, read = std::move(request), reply = std::move(outward)]() mutable {

@@ -3,6 +3,7 @@ package kv
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -51,11 +52,23 @@ type sharedCall struct {
 	err        error
 }
 
+// spareCalls spares each call two allocations and a buffer, which a busy client would pay for in collections.
+var spareCalls = sync.Pool{New: func() any { return &sharedCall{wake: make(chan struct{}, 1)} }}
+
+// recycle is only for a call that its server has answered, because nothing else refers to that one.
+func (c *sharedCall) recycle() {
+	if cap(c.wire.Request) <= messageBytesMax {
+		*c = sharedCall{wake: c.wake, wire: kvpb.SharedCall{Request: c.wire.Request[:0]}}
+		spareCalls.Put(c)
+	}
+}
+
 func newSharedCall(ctx context.Context, method string, request proto.Message, sent headers, terms terms) (*sharedCall, error) {
-	call := &sharedCall{headers: sent, terms: terms, wake: make(chan struct{}, 1)}
+	call := spareCalls.Get().(*sharedCall)
+	call.headers, call.terms = sent, terms
 	call.wire.Method = method[strings.LastIndexByte(method, '/')+1:]
 	var err error
-	if call.wire.Request, err = proto.Marshal(request); err != nil {
+	if call.wire.Request, err = (proto.MarshalOptions{}).MarshalAppend(call.wire.Request, request); err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "keys and names must be UTF-8: %v", err)
 	}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -129,6 +142,7 @@ func (e *exchange) call(ctx context.Context, method string, request, response pr
 		case <-call.wake:
 		case <-ctx.Done():
 			e.cancel(call, status.FromContextError(ctx.Err()).Err())
+			<-call.wake
 		}
 	}
 	outcome := report{isUnsent: call.stream == nil}
@@ -138,6 +152,7 @@ func (e *exchange) call(ctx context.Context, method string, request, response pr
 	if call.err != nil {
 		return outcome, call.err
 	}
+	defer call.recycle()
 	return outcome, proto.Unmarshal(call.response, response)
 }
 
