@@ -1,7 +1,7 @@
 """Protects the Python client's HTTP/2 and its stream of calls, where the conformance suite cannot reach them."""
 
 import asyncio
-import logging
+import random
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -10,9 +10,10 @@ from unittest import mock
 
 from python_client import WAIT_S, until
 
+import hpack
 import ringleader
 from cluster import free_port
-from ringleader.kv import exchange, retries
+from ringleader.kv import channels, exchange, headers, retries
 from ringleader.kv.connection import TIMEOUT_MAX_S
 from ringleader.kv.loop import own_loop
 from ringleader.kv.v1 import kv_pb2 as kv
@@ -40,10 +41,13 @@ class ChannelTest(Served):
         self.assertEqual([watch.next(WAIT_S) for watch in watches], [None] * 10)
         self.assertGreaterEqual(len({peer for _, _, peer in self.server.calls}), 3)
 
-    def test_a_server_may_shrink_the_table_of_headers(self) -> None:
-        bucket = self.bucket_of(header_table_bytes=0, BatchGet=[kv.BatchGetResponse(values=[kv.Value()])])
-        self.assertEqual([bucket.batch_get(["k"]) for _ in range(3)], [[None]] * 3)
-        self.assertEqual(len({peer for _, _, peer in self.server.calls}), 1)
+    def test_a_strict_server_may_shrink_the_table_of_headers(self) -> None:
+        """gRPC's own server does not require the update of RFC 7541, section 4.2, but hpack does."""
+        frames = self.enterContext(mock.patch.object(channels, "_frame", wraps=channels._frame))
+        self.bucket_of()
+        block, decoder = next(call.args[3] for call in frames.call_args_list if call.args[0] == 1), hpack.Decoder()
+        decoder.max_allowed_table_size = 0
+        self.assertIn((":method", "POST"), decoder.decode(block))
 
     def test_a_call_in_flight_gets_its_result_after_a_goaway(self) -> None:
         answer, may_answer = self.held_back(kv.DeletePrefixResponse(deleted=3))
@@ -56,9 +60,14 @@ class ChannelTest(Served):
         may_answer.set()
         self.assertEqual(deletion.result(WAIT_S), 3)
 
-    def test_no_header_reaches_the_debug_log(self) -> None:
-        with self.assertNoLogs("hpack", logging.DEBUG):
-            self.bucket_of().put("k", "v")
+    def test_headers_equal_those_of_another_implementation(self) -> None:
+        chance, encoder, decoder = random.Random(1), hpack.Encoder(), headers.Decoder()
+        for _ in range(500):
+            sent = {b":status": chance.choice([b"200", b"404", b"503"]), b"grpc-status": b"%d" % chance.randrange(17),
+                    b"grpc-message": chance.randbytes(chance.choice([0, 1, 300]))}
+            self.assertEqual(decoder.decode(encoder.encode(sent, huffman=chance.random() < 0.5)), sent)
+        pairs = [("token", "x" * length) for length in (0, 126, 127, 128, 20000)]
+        self.assertEqual(hpack.Decoder().decode(headers.encode(pairs)), pairs)
 
     def test_a_write_that_was_never_sent_has_no_unknown_outcome(self) -> None:
         connection = ringleader.connect(f"127.0.0.1:{free_port()}", timeout=0.2)._connection

@@ -33,14 +33,13 @@ class Scripted(grpc.GenericRpcHandler):
     """
 
     def __init__(self, streams_max: int = 1 << 20, identity: bytes = b"", has_exchange: bool = True,
-                 header_table_bytes: int = 4096, **scripts: Any) -> None:
+                 **scripts: Any) -> None:
         self.scripts = {"OpenBucket": [kv.OpenBucketResponse()], **scripts}
         self.calls: list[tuple[str, Any, str]] = []
         self.exchanges: list[list[Any]] = []  # the messages of each stream of calls
         self._has_exchange = has_exchange
         self._server = grpc.server(ThreadPoolExecutor(32), [self],
-                                   options=[("grpc.max_concurrent_streams", streams_max),
-                                            ("grpc.http2.hpack_table_size.decoder", header_table_bytes)])
+                                   options=[("grpc.max_concurrent_streams", streams_max)])
         port = (self._server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([(identity, identity)]))
                 if identity else self._server.add_insecure_port("127.0.0.1:0"))
         self.address = f"127.0.0.1:{port}"

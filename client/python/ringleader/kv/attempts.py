@@ -64,7 +64,7 @@ class Attempt:
         self.request: bytes = send.request.SerializeToString()
         if len(self.request) > _REQUEST_BYTES_MAX:
             raise ValidationError(f"a request has up to 5 MiB, and this one has {len(self.request):,} bytes")
-        self.headers = self._credentials = send.connection.headers() if send.connection.credentials else ()
+        self.headers = self._credentials = send.connection.metadata() if send.connection.credentials else b""
         self.deadline = now() + send.limit_s
         self.has_ended = self._has_changed_cluster = False
         self._cluster = None if send.on_message else send.connection.cluster

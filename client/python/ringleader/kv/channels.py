@@ -1,44 +1,39 @@
-"""A gRPC connection to one server, on the HTTP/2 of the library h2.
+"""A gRPC connection to one server, which is HTTP/2 (RFC 9113).
 
-The package does not use grpcio, whose threads and mutexes survive neither a fork nor KeyboardInterrupt. h2 has no
-threads or sockets of its own. Only the loop uses a channel.
+The package does not use grpcio, whose threads and mutexes survive neither a fork nor KeyboardInterrupt. It does not use
+the library h2 either, which makes a lone call too slow. Only the loop uses a channel.
 """
 
-import contextlib
-import logging
 import struct
 from typing import Any, Protocol
 from urllib.parse import unquote
 
-from .loop import Loop, is_on_loop
+from . import headers
+from .loop import Loop
 from .native import now
 from .sockets import Socket
-from .wire import h2, hpack
 
-Headers = tuple[tuple[bytes, bytes], ...]
+Headers = bytes  # a result of headers.encode
 CODES = ("OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NOT_FOUND ALREADY_EXISTS PERMISSION_DENIED "
          "RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE UNIMPLEMENTED INTERNAL UNAVAILABLE DATA_LOSS "
          "UNAUTHENTICATED").split()
 # These two are not codes of gRPC. The server has not run a refused stream (RFC 9113, section 8.7).
 REFUSED, TOO_LARGE = "REFUSED", "TOO_LARGE"
-_CODES_OF_HTTP = {b"400": "INTERNAL", b"401": "UNAUTHENTICATED", b"403": "PERMISSION_DENIED", b"404": "UNIMPLEMENTED",
-                  b"413": TOO_LARGE}
-_SERVICE = b"/ringleader.kv.v1.KeyValue/"
-_FRAME_HEAD = struct.Struct(">IxI")  # the length with the type, and the stream
-_NUMBER = struct.Struct(">I")
-_MESSAGE_HEAD = struct.Struct(">xI")  # the length
-_GOAWAY, _WINDOW_UPDATE = 7, 8
+_SERVICE = "/ringleader.kv.v1.KeyValue/"
+_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+_DATA, _HEADERS, _, _RESET, _SETTINGS, _, _PING, _GOAWAY, _WINDOW_UPDATE, _CONTINUATION = range(10)
+_END_STREAM = _ACK = 1
+_END_HEADERS, _PADDED, _PRIORITY = 4, 8, 32
+_ENABLE_PUSH, _STREAMS_MAX, _INITIAL_WINDOW = 2, 3, 4
+_REFUSED_STREAM, _CANCEL = struct.pack(">I", 7), struct.pack(">I", 8)
 _FRAME_BYTES_MAX = 1 << 14
+_DEFAULT_WINDOW = 65535
 _STREAM_WINDOW, _CONNECTION_WINDOW = 4 << 20, 16 << 20
 _LAST_STREAM = 1 << 30
-_STREAMS_MAX = 250  # h2 counts the open streams of a connection for each new one.
-_CONFIGURATION = h2.config.H2Configuration(validate_outbound_headers=False, normalize_outbound_headers=False,
-                                           validate_inbound_headers=False, normalize_inbound_headers=False)
-_Setting = h2.settings.SettingCodes
-
-# At the level DEBUG, hpack logs each header, and so would write the secret access key to the program's log.
-for _name in ("hpack.hpack", "hpack.table"):
-    logging.getLogger(_name).addFilter(lambda record: not is_on_loop.get())
+_HEAD = struct.Struct(">IBI")  # the length with the type, the flags, and the stream
+_MESSAGE_HEAD = struct.Struct(">xI")  # the length
+_CODES_OF_HTTP = {b"400": "INTERNAL", b"401": "UNAUTHENTICATED", b"403": "PERMISSION_DENIED", b"404": "UNIMPLEMENTED",
+                  b"413": TOO_LARGE}
 
 
 class Caller(Protocol):
@@ -60,12 +55,17 @@ class Waiter(Protocol):
 
 
 class Stream:
-    def __init__(self, caller: Caller, number: int) -> None:
-        self.caller, self.number = caller, number
+    def __init__(self, caller: Caller, number: int, window: int) -> None:
+        self.caller, self.number, self.window = caller, number, window
         self.unsent = bytearray()
         self.is_last = False  # No message follows those in `unsent`.
         self.received = bytearray()  # the beginning of the next message
+        self.unacknowledged = 0
         self.heard_at = 0.0  # 0 before the response's headers
+
+
+def _frame(kind: int, flags: int, stream: int, payload: bytes | bytearray = b"") -> bytes:
+    return _HEAD.pack(len(payload) << 8 | kind, flags, stream) + payload
 
 
 class Channel:
@@ -78,19 +78,18 @@ class Channel:
         self._streams: dict[int, Stream] = {}
         self._sending: dict[int, Stream] = {}
         self._closing: set[int] = set()  # streams without a caller, which the server has not ended yet
-        self._grants: dict[int, int] = {}  # bytes of window that h2 does not know yet, by stream; 0 is the connection
-        self._next_stream, self._streams_max = 1, _STREAMS_MAX
-        self._loop, self._takes_streams, self._is_write_due = loop, True, False
-        self._input = b""
-        self._headers = [(b":method", b"POST"), (b":scheme", b"https" if context else b"http"),
-                         (b":authority", address.encode())]
-        self._http = h2.connection.H2Connection(_CONFIGURATION)
-        self._http.local_settings = h2.settings.Settings(
-            initial_values={_Setting.ENABLE_PUSH: 0, _Setting.INITIAL_WINDOW_SIZE: _STREAM_WINDOW})
-        self._http.initiate_connection()
-        self._http.increment_flow_control_window(_CONNECTION_WINDOW)
+        self._next_stream, self._streams_max, self._takes_streams = 1, _LAST_STREAM, True
+        self._frames: list[bytes] = []  # that leave with the next message
+        self._window = self._initial_window = _DEFAULT_WINDOW
+        self._unacknowledged = 0
+        self._input, self._decoder = b"", headers.Decoder()
+        self._block, self._block_flags = b"", 0
+        self._prefixes: dict[str, bytes] = {}
+        self._scheme = "https" if context else "http"
         self._socket = Socket(loop, self, context)
-        self._write()
+        settings = struct.pack(">HIHI", _ENABLE_PUSH, 0, _INITIAL_WINDOW, _STREAM_WINDOW)
+        self._socket.send(_PREFACE + _frame(_SETTINGS, 0, 0, settings)
+                          + _frame(_WINDOW_UPDATE, 0, 0, struct.pack(">I", _CONNECTION_WINDOW)))
         self._socket.open(address, turn)
 
     def has_room(self) -> bool:
@@ -98,84 +97,60 @@ class Channel:
         return self._takes_streams and len(self._streams) + len(self._closing) < self._streams_max
 
     def start(self, caller: Caller, method: str, metadata: Headers) -> Stream:
-        """Opens a stream, whose headers leave with its first message. No proxy may index the metadata."""
-        stream = self._streams[self._next_stream] = Stream(caller, self._next_stream)
+        """Opens a stream, whose headers leave with its first message."""
+        if method not in self._prefixes:
+            self._prefixes[method] = headers.NO_TABLE + headers.encode([
+                (":method", "POST"), (":scheme", self._scheme), (":path", _SERVICE + method),
+                (":authority", self.address), ("content-type", "application/grpc"), ("te", "trailers")])
+        stream = self._streams[self._next_stream] = Stream(caller, self._next_stream, self._initial_window)
         self._next_stream += 2
-        self._http.send_headers(stream.number, [
-            *self._headers, (b":path", _SERVICE + method.encode()), (b"content-type", b"application/grpc"),
-            (b"te", b"trailers"), *(hpack.NeverIndexedHeaderTuple(*pair) for pair in metadata)])
         if self._next_stream > _LAST_STREAM:
             self._takes_streams, self.is_retired = False, True
+        block = self._prefixes[method] + metadata
+        for start in range(0, len(block), _FRAME_BYTES_MAX):
+            end = start + _FRAME_BYTES_MAX
+            self._frames.append(_frame(_CONTINUATION if start else _HEADERS, _END_HEADERS * (end >= len(block)),
+                                       stream.number, block[start:end]))
         return stream
 
     def send(self, stream: Stream, message: bytes, is_last: bool = False) -> None:
         stream.unsent += _MESSAGE_HEAD.pack(len(message))
         stream.unsent += message
-        stream.is_last = is_last
-        if not self._send_data(stream):
-            self._sending[stream.number] = stream
-        self._write()
+        stream.is_last, self._sending[stream.number] = is_last, stream
+        self._send_data()
 
-    def _send_data(self, stream: Stream) -> bool:
-        """Returns whether flow control has let all of it pass."""
-        unsent = stream.unsent
-        while unsent and (size := min(self._window_of(stream), _FRAME_BYTES_MAX)) > 0:
-            self._http.send_data(stream.number, bytes(unsent[:size]), stream.is_last and len(unsent) <= size)
-            del unsent[:size]
-        return not unsent
-
-    def _window_of(self, stream: Stream) -> int:
-        """Gives h2 the sum of the window updates only when they are needed.
-
-        A server of gRPC sends two for each message, which would take h2 longer than the response does.
-        """
-        if self._http.local_flow_control_window(stream.number) < len(stream.unsent):
-            for number in (0, stream.number):
-                if grant := self._grants.pop(number, 0):
-                    head = _FRAME_HEAD.pack(_NUMBER.size << 8 | _WINDOW_UPDATE, number)
-                    self._http.receive_data(head + _NUMBER.pack(grant))
-        return self._http.local_flow_control_window(stream.number)
-
-    def _take_grant(self, number: int, grant: int) -> None:
-        if not number or number in self._streams:
-            self._grants[number] = self._grants.get(number, 0) + grant
-            if self._sending:
-                self._resume_sending()
-
-    def _resume_sending(self) -> None:
-        for stream in list(self._sending.values()):
-            if self._send_data(stream):
-                del self._sending[stream.number]
-
-    def _write(self) -> None:
-        """Writes all frames of this turn of the loop with one system call."""
-        if not self._is_write_due:
-            self._is_write_due = True
-            self._loop.soon(self._write_now)
-
-    def _write_now(self) -> None:
-        self._is_write_due = False
-        if data := self._http.data_to_send():
-            self._socket.send(data)
+    def _send_data(self) -> None:
+        frames, self._frames, sent = self._frames, [], []
+        for stream in self._sending.values():
+            if self._window <= 0:  # Thousands of streams may wait for it after a failover.
+                break
+            unsent = stream.unsent
+            while (size := min(len(unsent), stream.window, self._window, _FRAME_BYTES_MAX)) > 0:
+                flags = _END_STREAM if stream.is_last and size == len(unsent) else 0
+                frames.append(_frame(_DATA, flags, stream.number, unsent[:size]))
+                del unsent[:size]
+                stream.window -= size
+                self._window -= size
+            if not unsent:
+                sent.append(stream.number)
+        for number in sent:
+            del self._sending[number]
+        if frames:
+            self._socket.send(b"".join(frames))
 
     def close(self, stream: Stream) -> None:
         """Ends the requests of a stream whose responses are no longer needed."""
         if stream.unsent:
             return self.cancel(stream)
         del self._streams[stream.number]
-        self._grants.pop(stream.number, None)
         self._closing.add(stream.number)
-        self._http.end_stream(stream.number)
-        self._write()
+        self._socket.send(_frame(_DATA, _END_STREAM, stream.number))
         self._close_if_over()
 
     def cancel(self, stream: Stream) -> None:
         if self._streams.pop(stream.number, None):
             self._sending.pop(stream.number, None)
-            self._grants.pop(stream.number, None)
-            with contextlib.suppress(h2.exceptions.NoSuchStreamError):  # Both sides have ended it.
-                self._http.reset_stream(stream.number, h2.errors.ErrorCodes.CANCEL)
-            self._write()
+            self._socket.send(_frame(_RESET, 0, stream.number, _CANCEL))
             self._close_if_over()
 
     def stop_waiting(self, waiter: Waiter) -> None:
@@ -200,82 +175,111 @@ class Channel:
         for caller in callers:
             caller.on_status("UNAVAILABLE", cause)
 
-    def _end(self, stream: Stream, code: str, details: str) -> None:
-        if stream.number in self._streams:
+    def _end(self, stream: Stream, code: str, details: str, server_has_ended: bool = True) -> None:
+        if server_has_ended and stream.is_last and not stream.unsent:
+            del self._streams[stream.number]
+        else:
             self.cancel(stream)
-            stream.caller.on_status(code, details)
+        stream.caller.on_status(code, details)
+        self._close_if_over()
 
     def receive(self, data: bytes) -> None:
-        """Gives h2 one frame at a time, so that a caller never acts on a stream that a later frame has closed."""
         data, place, self.heard_at = self._input + data, 0, now()
         try:
-            while len(data) - place >= _FRAME_HEAD.size:
-                length_and_kind, number = _FRAME_HEAD.unpack_from(data, place)
-                length, kind = divmod(length_and_kind, 256)
-                if length > _FRAME_BYTES_MAX:
+            while len(data) - place >= _HEAD.size:
+                length_and_kind, flags, number = _HEAD.unpack_from(data, place)
+                if (length := length_and_kind >> 8) > _FRAME_BYTES_MAX:
                     raise OSError("the server does not speak gRPC, or only with TLS")
-                if (end := place + _FRAME_HEAD.size + length) > len(data):
+                if (end := place + _HEAD.size + length) > len(data):
                     break
-                if kind == _WINDOW_UPDATE:
-                    self._take_grant(number, *_NUMBER.unpack_from(data, place + _FRAME_HEAD.size))
-                elif kind == _GOAWAY:
-                    self._take_goaway(*_NUMBER.unpack_from(data, place + _FRAME_HEAD.size))
-                else:
-                    for event in self._http.receive_data(data[place:end]):
-                        self._take_event(event)
+                self._take_frame(length_and_kind & 255, flags, number, data[place + _HEAD.size:end])
                 place = end
-        except (h2.exceptions.H2Error, IndexError, ValueError, struct.error) as error:
-            raise OSError(f"the server has sent a malformed frame: {error!r}") from None
+        except (IndexError, ValueError, struct.error) as error:
+            raise OSError(f"the server has sent a malformed frame: {error}") from None
         self._input = data[place:]
-        self._write()
+
+    def _take_frame(self, kind: int, flags: int, number: int, payload: bytes) -> None:
+        stream, size = self._streams.get(number), len(payload)
+        if kind in (_DATA, _HEADERS) and flags & _PADDED:
+            payload = payload[1:size - payload[0]]
+        if self._closing and (kind == _RESET or kind in (_DATA, _HEADERS) and flags & _END_STREAM):
+            self._closing.discard(number)
+        if kind == _DATA:
+            self._take_data(stream, flags, payload, size)
+        elif kind in (_HEADERS, _CONTINUATION):
+            if kind == _HEADERS:
+                self._block, self._block_flags, payload = b"", flags, payload[5 if flags & _PRIORITY else 0:]
+            self._block += payload
+            if flags & _END_HEADERS:
+                self._take_headers(stream, self._decoder.decode(self._block))
+        elif kind == _RESET and stream:
+            del self._streams[number]
+            self._sending.pop(number, None)
+            code = REFUSED if payload == _REFUSED_STREAM else "UNAVAILABLE"
+            stream.caller.on_status(code, "the server has reset the stream")
+            self._close_if_over()
+        elif kind == _SETTINGS and not flags & _ACK:
+            self._take_settings({name: value for name, value in struct.iter_unpack(">HI", payload)})
+        elif kind == _PING and not flags & _ACK:
+            self._socket.send(_frame(_PING, _ACK, 0, payload))
+        elif kind == _GOAWAY:
+            self._take_goaway(*struct.unpack_from(">I", payload))
+        elif kind == _WINDOW_UPDATE:
+            if stream:
+                stream.window += int.from_bytes(payload, "big")
+            elif not number:
+                self._window += int.from_bytes(payload, "big")
+            if self._sending:
+                self._send_data()
 
     def _take_goaway(self, last_stream: int) -> None:
-        """h2 must not see this frame, because it would then refuse the responses that the server still owes."""
         self._takes_streams, self.is_retired = False, True
-        for refused in [stream for stream in self._streams.values() if stream.number > last_stream]:
-            self._end(refused, REFUSED, "the server is closing the connection")
+        for stream in list(self._streams.values()):
+            if stream.number > last_stream and stream.number in self._streams:
+                self._end(stream, REFUSED, "the server is closing the connection")
         self.retire()
 
-    def _take_event(self, event: Any) -> None:
-        events, stream = h2.events, self._streams.get(getattr(event, "stream_id", 0))
-        if isinstance(event, events.DataReceived):
-            self._http.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
-            if stream:
-                self._take_data(stream, event.data)
-        elif isinstance(event, (events.ResponseReceived, events.TrailersReceived)) and stream:
-            self._take_headers(stream, dict(event.headers))
-        elif isinstance(event, (events.StreamEnded, events.StreamReset)):
-            self._closing.discard(event.stream_id)
-            if stream and getattr(event, "error_code", None) == h2.errors.ErrorCodes.REFUSED_STREAM:
-                self._end(stream, REFUSED, "the server has refused the stream")
-            elif stream:
-                self._end(stream, "UNAVAILABLE", "the server has ended the stream without a status")
-        elif isinstance(event, events.RemoteSettingsChanged):
-            self._take_settings()
-
-    def _take_settings(self) -> None:
-        self._streams_max = min(self._http.remote_settings.max_concurrent_streams, _STREAMS_MAX)
-        if not self._streams_max and not self.is_ready:
-            raise OSError("the server accepts no streams")
-        self._resume_sending()
+    def _take_settings(self, settings: dict[int, int]) -> None:
+        self._streams_max = max(1, settings.get(_STREAMS_MAX, self._streams_max))
+        change = settings.get(_INITIAL_WINDOW, self._initial_window) - self._initial_window
+        self._initial_window += change
+        for stream in self._streams.values():
+            stream.window += change
+        self._frames.append(_frame(_SETTINGS, _ACK, 0))
+        self._send_data()
         self.is_ready, waiting, self.waiting = True, self.waiting, {}
         for waiter in waiting:
             waiter.dispatch()
         self._close_if_over()
 
-    def _take_headers(self, stream: Stream, fields: dict[bytes, bytes]) -> None:
+    def _take_headers(self, stream: Stream | None, fields: dict[bytes, bytes]) -> None:
+        if not stream:
+            return
         stream.heard_at, status = self.heard_at, fields.get(b":status", b"200")
         if b"grpc-status" in fields:
             self._end(stream, CODES[int(fields[b"grpc-status"])], unquote(fields.get(b"grpc-message", b"")))
-        elif status != b"200":
-            self._end(stream, _CODES_OF_HTTP.get(status, "UNAVAILABLE"), f"HTTP status {status.decode()}")
+        elif status != b"200" or self._block_flags & _END_STREAM:
+            self._end(stream, _CODES_OF_HTTP.get(status, "UNAVAILABLE"), f"HTTP status {status.decode()}",
+                      server_has_ended=bool(self._block_flags & _END_STREAM))
 
-    def _take_data(self, stream: Stream, data: bytes) -> None:
+    def _take_data(self, stream: Stream | None, flags: int, payload: bytes, size: int) -> None:
+        self._unacknowledged += size
+        if self._unacknowledged > _CONNECTION_WINDOW // 4:
+            self._socket.send(_frame(_WINDOW_UPDATE, 0, 0, struct.pack(">I", self._unacknowledged)))
+            self._unacknowledged = 0
+        if not stream:
+            return
         stream.heard_at, received = self.heard_at, stream.received
-        received += data
-        while len(received) >= _MESSAGE_HEAD.size and stream.number in self._streams:
-            if (end := _MESSAGE_HEAD.size + _MESSAGE_HEAD.unpack_from(received)[0]) > len(received):
-                return
-            message = bytes(received[_MESSAGE_HEAD.size:end])
+        stream.unacknowledged += size
+        if stream.unacknowledged > _STREAM_WINDOW // 4:
+            self._socket.send(_frame(_WINDOW_UPDATE, 0, stream.number, struct.pack(">I", stream.unacknowledged)))
+            stream.unacknowledged = 0
+        received += payload
+        while len(received) >= 5 and len(received) >= (end := 5 + int.from_bytes(received[1:5], "big")):
+            message = bytes(received[5:end])
             del received[:end]
             stream.caller.on_message(message)
+            if stream.number not in self._streams:
+                return
+        if flags & _END_STREAM:
+            self._end(stream, "UNAVAILABLE", "the stream has ended without a status")

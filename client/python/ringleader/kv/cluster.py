@@ -8,9 +8,9 @@ from ..caching.link import link_to
 from ..caching.routes import Binding
 from ..caching.settings import Settings
 from ..caching.store import store_for
-from .channels import Headers
+from . import headers
 
-_KEY = b"ringleader-cluster"
+_KEY = "ringleader-cluster"
 _REFUSAL = re.compile(r"this server belongs to another cluster, (\d+)")
 
 
@@ -22,22 +22,22 @@ class ClusterMark:
 
     def __init__(self, settings: Settings) -> None:
         self._settings, self.store = settings, store_for(settings)
-        self.header: Headers = ((_KEY, b"?"),)
+        self.header = headers.encode([(_KEY, "?")])
         self.binding: Binding | None = None
 
     def adopt(self, details: str) -> bool:
         """Returns whether the error is such a refusal."""
         if not (refusal := _REFUSAL.match(details)):
             return False
-        if (header := ((_KEY, refusal[1].encode()),)) != self.header:
+        if (header := headers.encode([(_KEY, refusal[1])])) != self.header:
             cluster = f"{int(refusal[1]):016x}"
             label = f"{cluster}/{'secured' if self._settings.certificates else 'open'}/"
             self.store.bucket_link = link_to(Launcher(self._settings, label), cluster)
             self.header, self.binding = header, Binding(label, self.store.bucket_link)
         return True
 
-    def confirm(self, headers: Headers, sent_at: float) -> None:
+    def confirm(self, sent: bytes, sent_at: float) -> None:
         """Notes that a call with these headers has succeeded."""
-        if self.binding and self.header[0] in headers:
+        if self.binding and sent.endswith(self.header):
             self.binding.confirm(sent_at)
             self.binding.note_response(time.monotonic() - sent_at)

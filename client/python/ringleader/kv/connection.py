@@ -9,6 +9,7 @@ import weakref
 from collections.abc import Sequence
 from typing import Any
 
+from . import headers
 from .channels import Headers
 from .cluster import ClusterMark
 from .credentials import Credentials, CredentialsSource, find_credentials
@@ -18,7 +19,7 @@ from .values import Duration, seconds
 
 # The cluster remembers a write's id for 5 minutes, so all attempts must arrive before that.
 TIMEOUT_MAX_S = 240
-_METADATA_KEYS = (b"ringleader-access-key-id", b"ringleader-secret-access-key", b"ringleader-session-token")
+_METADATA_KEYS = ("ringleader-access-key-id", "ringleader-secret-access-key", "ringleader-session-token")
 
 
 class Connection:
@@ -43,7 +44,7 @@ class Connection:
         self.credentials = find_credentials(credentials) if folder else None
         self.cluster: ClusterMark | None = None  # only a client with a cache has one
         self.mailbox: Any = None  # of the event loop that has made the last call
-        self._headers: tuple[Credentials | None, Headers] = None, ()
+        self._headers: tuple[Credentials | None, Headers] = None, b""
         self.is_closed = False
         weakref.finalize(self, self.servers.retire_soon).atexit = False
 
@@ -60,13 +61,13 @@ class Connection:
             raise ValidationError("the credentials contain a line break or another character that no key has")
         return keys
 
-    def headers(self) -> Headers:
-        """Returns the metadata with the present credentials."""
-        credentials, (known, headers) = self.credentials() if self.credentials else None, self._headers
+    def metadata(self) -> Headers:
+        """Returns the headers with the present credentials."""
+        credentials, (known, encoded) = self.credentials() if self.credentials else None, self._headers
         if credentials != known:
-            headers = tuple((name, key.encode()) for name, key in zip(_METADATA_KEYS, self.keys(credentials)) if key)
-            self._headers = credentials, headers
-        return headers
+            encoded = headers.encode(pair for pair in zip(_METADATA_KEYS, self.keys(credentials)) if pair[1])
+            self._headers = credentials, encoded
+        return encoded
 
     def check_open(self) -> None:
         if self.is_closed:

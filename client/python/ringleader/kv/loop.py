@@ -7,7 +7,6 @@ only `post` and `new_call_id`. A forked child closes its copies of the sockets, 
 import _socket
 import collections
 import contextlib
-import contextvars
 import heapq
 import itertools
 import logging
@@ -21,7 +20,6 @@ from ..caching import forks
 from .native import now, original, start_thread
 
 log = logging.getLogger("ringleader")
-is_on_loop = contextvars.ContextVar("is_on_loop", default=False)
 Job = Callable[[], object]
 Timer = list[Any]  # the time, a serial number, and the job or None
 _READABLE, _WRITABLE = 1, 4  # as in poll()
@@ -128,7 +126,6 @@ class Loop:
 
     def run(self) -> None:
         timers = self._timers
-        is_on_loop.set(True)
         while not self.is_over:
             self._turn += 1  # It precedes the look at `_posted`, so a later job wakes the poll.
             while timers and timers[0][2] is None:

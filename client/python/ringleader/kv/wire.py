@@ -1,17 +1,9 @@
-"""Imports the optional packages, or says how to install them."""
+"""Imports the optional package, or says how to install it."""
 
 try:
-    import h2.config
-    import h2.connection
-    import h2.errors
-    import h2.events
-    import h2.exceptions
-    import h2.settings
-    import hpack
-
     from .v1 import kv_pb2 as messages
 except ImportError as error:
-    raise ImportError("Ringleader's buckets, watches and locks need the packages protobuf and h2. Install this package "
-                      f"with its extra, as ringleader[kv], or run `pip install protobuf h2` ({error})") from error
+    raise ImportError("Ringleader's buckets, watches and locks need the package protobuf. Install this package with "
+                      f"its extra, as ringleader[kv], or run `pip install protobuf` ({error})") from error
 
-__all__ = ["h2", "hpack", "messages"]
+__all__ = ["messages"]
