@@ -1,14 +1,12 @@
 // A bucket. index.d.ts describes its calls.
 const { Held, KeyClaim } = require("./claims.js");
 const { BYTES, readEntry } = require("./codec.js");
-const { unknownOutcome } = require("./connection.js");
 const { readEntries } = require("./entries.js");
-const { ConditionFailedError, RingleaderError, UnavailableError } = require("./errors.js");
+const { ConditionFailedError } = require("./errors.js");
 const { changeBatches } = require("./feed.js");
 const { BucketTransaction } = require("./transaction.js");
 const { runUpdate } = require("./update.js");
 const values = require("./values.js");
-const { keepingAlive } = require("./waiting.js");
 const { Watch, keyStates, prefixStates } = require("./watch.js");
 
 const { addendOf, entryOf, expiryOf, keyOf, keysOf, lifetimeOf, limitOf, milliseconds, optionsOf } = values;
@@ -234,16 +232,10 @@ class Bucket {
   async deletePrefix(prefix, options = {}) {
     const { timeoutMs = 600_000, ...others } = optionsOf(options);
     const limitMs = milliseconds("timeoutMs", timeoutMs, 1, 86_400_000);
-    // A second attempt would delete keys that were written after the first. This call finds a live server for the one.
+    // The request is not repeated once it may have run, so this call finds a live server for it.
     await this.#call("OpenBucket", { mustExist: true }, others);
-    const limits = { silenceMs: limitMs, limitMs, signal: others.signal };
-    try {
-      const sent = this.#connection.send("DeletePrefix", { bucket: this.name, prefix: keyOf(prefix) }, limits);
-      return Number((await keepingAlive(sent)).deleted ?? 0);
-    } catch (error) {
-      const isUnknown = error instanceof UnavailableError || error?.constructor === RingleaderError;
-      throw isUnknown ? unknownOutcome("DeletePrefix", error) : error;
-    }
+    const request = { bucket: this.name, prefix: keyOf(prefix) };
+    return Number((await this.#connection.call("DeletePrefix", request, others.signal, limitMs, limitMs)).deleted ?? 0);
   }
 
   transaction() {

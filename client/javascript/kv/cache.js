@@ -8,7 +8,7 @@ const { Counters } = require("../cache/statistics.js");
 const { Store } = require("../cache/store.js");
 const { responses } = require("./schema.js");
 const { within } = require("./waiting.js");
-const { decode, encode } = require("./wire.js");
+const { decode, encodeRequest } = require("./wire.js");
 
 const REFUSAL = /^this server belongs to another cluster, (\d+)/;
 // A loop of hits never leaves the microtasks, so it lets timers and sockets run this often.
@@ -143,13 +143,8 @@ class BucketCache {
       await new Promise((resolve) => timers.setImmediate(resolve));
       this.#nextTurn = performance.now() + TURN_MS;
     }
-    const parts = security
-      ? await within(
-          security.keys().catch(() => undefined),
-          timeoutMs / 3,
-          signal,
-        )
-      : ["", "", ""];
+    const provide = async () => security?.keys();
+    const parts = security ? await within(provide(), timeoutMs / 3, signal).catch(() => undefined) : ["", "", ""];
     this.#connection.checkOpen();
     const [keys, began, { binding }] = [parts?.join("\n"), performance.now(), this.#cluster];
     const kept = keys === this.#grant.keys && this.#find(key, began);
@@ -158,7 +153,7 @@ class BucketCache {
     if (keys === undefined) return this.#bypass("credentials_refused");
     this.#bucket = request.bucket;
     if (!binding?.holds(began)) return this.#bypass("starting");
-    const [link, body] = [this.#store.linkOf(binding.label), encode(`${method}Request`, request)];
+    const [link, body] = [this.#store.linkOf(binding.label), encodeRequest(method, request)];
     const patienceMs = Math.min(binding.patienceMs, timeoutMs / 3);
     const reply = await link.ask(`kv.${method}\n${binding.label}\n${keys}\n`, body, patienceMs, signal);
     if (reply.kind === Kind.FAILED && reply !== this.#failure)

@@ -1,26 +1,14 @@
 // A gRPC connection to one server, over Node's own HTTP/2.
 const builtins = require("../builtins.js");
+const { Exchange } = require("./exchange.js");
 const { checkServerIdentity } = require("./security.js");
+const { REFUSED, Stream, headersOf } = require("./stream.js");
 
 const { net, performance, timers } = builtins;
-const CODES = (
-  "OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NOT_FOUND ALREADY_EXISTS PERMISSION_DENIED " +
-  "RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE UNIMPLEMENTED INTERNAL UNAVAILABLE DATA_LOSS " +
-  "UNAUTHENTICATED"
-).split(" ");
-/** @type {Record<number, string>} */
-const CODES_OF_HTTP = { 400: "INTERNAL", 401: "UNAUTHENTICATED", 403: "PERMISSION_DENIED", 404: "UNIMPLEMENTED" };
-const HEAD_BYTES = 5;
 // An idle connection ends, so that a client that is dropped without close() leaves no socket.
 const IDLE_MS = 30_000;
 
-/**
- * @typedef {object} Caller
- * @property {() => void} dispatch Runs when the channel for which it has waited is ready.
- * @property {() => void} onBytes
- * @property {(message: Buffer) => void} onMessage
- * @property {(code: string, details: string) => void} onStatus Runs once, unless the caller cancels first.
- */
+/** @typedef {import("./attempt.js").Attempt} Attempt */
 
 /**
  * Tries the addresses of a name from number `turn` on, so that the next socket leaves an unresponsive one.
@@ -43,38 +31,19 @@ function openSocket(address, turn, certificates) {
     : net.connect(options);
 }
 
-/** @param {Caller} caller Returns a function that joins the parts of a stream to its messages. */
-function readerFor(caller) {
-  /** @type {Buffer[]} */
-  let parts = [];
-  let [received, needed] = [0, HEAD_BYTES];
-  return (/** @type {Buffer} */ part) => {
-    parts.push(part);
-    if ((received += part.length) < needed) return;
-    let input = parts.length === 1 ? part : Buffer.concat(parts);
-    while (input.length >= (needed = HEAD_BYTES + (input.length < HEAD_BYTES ? 0 : input.readUInt32BE(1)))) {
-      caller.onMessage(input.subarray(HEAD_BYTES, needed));
-      input = input.subarray(needed);
-    }
-    [parts, received] = [input.length ? [input] : [], input.length];
-  };
-}
-
-/** @param {Buffer} message */
-function framed(message) {
-  const head = Buffer.alloc(HEAD_BYTES);
-  head.writeUInt32BE(message.length, 1);
-  return Buffer.concat([head, message]);
-}
-
 /** A retired channel gets no new calls, and is closed after its last one. */
 class Channel {
   openedAt = performance.now();
   heardAt = 0;
   isReady = false;
   isRetired = false;
-  /** @type {Map<Caller, import("node:http2").ClientHttp2Stream | undefined>} One without a stream waits. */
-  #callers = new Map();
+  /** It becomes false when the server turns out to lack the method Exchange. */
+  servesExchange = true;
+  exchanges = { calls: new Exchange(this), watches: new Exchange(this) };
+  /** @type {Set<Attempt>} They wait until the channel is ready. */
+  #waiting = new Set();
+  /** @type {Set<Stream>} */
+  #streams = new Set();
   #streamsMax = Infinity;
   #socket;
   #session;
@@ -95,14 +64,19 @@ class Channel {
     });
     this.#session
       .on("remoteSettings", ({ maxConcurrentStreams = Infinity }) => this.#takeSettings(maxConcurrentStreams))
-      .on("goaway", () => this.retire())
+      .on("goaway", (_, lastId) => this.#takeGoaway(lastId))
       .on("error", (error) => this.#fail(error.message || error.code))
       .on("close", () => this.#fail("the server has closed the connection"));
-    this.#idle = timers.setTimeout(() => this.#callers.size || this.retire(), IDLE_MS).unref();
+    this.#idle = timers.setTimeout(() => this.#isInUse || this.retire(), IDLE_MS).unref();
   }
 
+  get #isInUse() {
+    return this.#waiting.size + this.#streams.size > 0;
+  }
+
+  /** Whether it can open another stream. */
   get hasRoom() {
-    return !this.isRetired && (!this.isReady || this.#callers.size < this.#streamsMax);
+    return !this.isRetired && this.#streams.size < this.#streamsMax;
   }
 
   /** @param {number} streamsMax */
@@ -111,75 +85,64 @@ class Channel {
     if (this.isReady || this.#session.destroyed) return;
     this.isReady = true;
     this.#session.setLocalWindowSize(16 << 20);
-    const waiting = [...this.#callers.keys()];
-    this.#callers.clear();
-    for (const caller of waiting) caller.dispatch();
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    for (const attempt of waiting) attempt.dispatch();
     this.#closeIfOver();
   }
 
-  /** @param {Caller} caller */
-  awaitReady(caller) {
-    this.#callers.set(caller, undefined);
+  /** @param {number} lastId The server has not run any later stream (RFC 9113, section 8.7). */
+  #takeGoaway(lastId) {
+    this.retire();
+    for (const stream of this.#streams) {
+      if (stream.id > lastId && !stream.heardAt) stream.finish(REFUSED, "the server is closing the connection");
+    }
+  }
+
+  /** @param {Attempt} attempt */
+  awaitReady(attempt) {
+    this.#waiting.add(attempt);
+  }
+
+  /** @param {Attempt} attempt */
+  stopWaiting(attempt) {
+    if (this.#waiting.delete(attempt)) this.#closeIfOver();
   }
 
   /**
-   * @param {Caller} caller
-   * @param {Record<string, string>} headers
-   * @param {Buffer} request
+   * Returns a new stream. Retires the channel and returns nothing if the connection takes no more.
+   * @param {import("./stream.js").Receiver} receiver
+   * @param {string} method
+   * @param {Record<string, string>} metadata
    */
-  start(caller, headers, request) {
-    let stream;
+  open(receiver, method, metadata) {
+    const headers = { ...headersOf(method, metadata), [builtins.http2.sensitiveHeaders]: Object.keys(metadata) };
     try {
-      stream = this.#session.request({ ...headers, [builtins.http2.sensitiveHeaders]: Object.keys(headers).slice(4) });
-    } catch (error) {
+      const stream = new Stream(this.#session.request(headers), this, receiver);
+      this.#streams.add(stream);
+      return stream;
+    } catch {
       this.retire();
-      return caller.onStatus("UNAVAILABLE", String(error));
+      return undefined;
     }
-    const [own, read] = [stream, readerFor(caller)];
-    this.#callers.set(caller, own);
-    let status = ["UNAVAILABLE", "the stream has ended without a status"];
-    const hear = () => {
-      this.heardAt = performance.now();
-      caller.onBytes();
-    };
-    const end = () => {
-      if (this.#callers.get(caller) !== own) return;
-      this.cancel(caller);
-      caller.onStatus(status[0], status[1]);
-    };
-    /** @param {Record<string, any>} fields */
-    const takeHeaders = ({ "grpc-status": code, "grpc-message": text = "", ":status": http = 200 }) => {
-      hear();
-      if (code !== undefined) status = [CODES[Number(code)] ?? "UNKNOWN", builtins.querystring.unescape(text)];
-      else if (http !== 200) status = [CODES_OF_HTTP[http] ?? "UNAVAILABLE", `HTTP status ${http}`];
-      if (http !== 200) end();
-    };
-    own.on("response", takeHeaders).on("trailers", takeHeaders).on("end", end).on("close", end);
-    own.on("error", () => {});
-    own.on("data", (/** @type {Buffer} */ part) => {
-      hear();
-      if (this.#callers.get(caller) === own) read(part);
-    });
-    own.end(framed(request));
   }
 
-  /** @param {Caller} caller */
-  cancel(caller) {
-    const stream = this.#callers.get(caller);
-    if (!this.#callers.delete(caller)) return;
-    const isComplete = stream?.readableEnded && stream.writableFinished;
-    if (stream && !stream.closed && !isComplete) stream.close(builtins.http2.constants.NGHTTP2_CANCEL);
+  /** @param {Stream} stream */
+  forget(stream) {
+    this.#streams.delete(stream);
     this.#idle.refresh();
     this.#closeIfOver();
   }
 
   retire() {
     this.isRetired = true;
+    this.exchanges.calls.retire();
+    this.exchanges.watches.retire();
     this.#closeIfOver();
   }
 
   #closeIfOver() {
-    if (!this.isRetired || this.#callers.size > 0) return;
+    if (!this.isRetired || this.#isInUse) return;
     timers.clearTimeout(this.#idle);
     // Node's HTTP/2 may be in the middle of one of its callbacks.
     timers.setImmediate(() => {
@@ -190,11 +153,10 @@ class Channel {
 
   /** @param {string} cause */
   #fail(cause) {
-    const callers = [...this.#callers.keys()];
-    this.#callers.clear();
     this.retire();
-    for (const caller of callers) caller.onStatus("UNAVAILABLE", cause);
+    for (const stream of this.#streams) stream.finish("UNAVAILABLE", cause);
+    for (const attempt of this.#waiting) attempt.onStatus("UNAVAILABLE", cause);
   }
 }
 
-module.exports = { Channel, framed };
+module.exports = { Channel };

@@ -256,7 +256,7 @@ class KeyClaim extends Claim {
     for (let due = this.#sentAt + this.termMs / 3; await sleep(due - performance.now(), this.signal);) {
       due = performance.now() + this.termMs / 3;
       await this.connection.retry("Keep", renewal, timeoutMs, this.attemptMs).catch((error) => {
-        if (!(error instanceof UnknownOutcomeError)) throw error;
+        if (!(error instanceof UnknownOutcomeError || error instanceof UnavailableError)) throw error;
         due = performance.now() + this.connection.pauseMs(100);
       });
     }

@@ -70,7 +70,7 @@ class Client {
   async close() {
     const connection = this.#connection;
     connection.isClosed = true;
-    connection.retire();
+    connection.retireIfClosed();
     this.#cache?.close();
     await keepingAlive(within(Promise.all([...connection.tasks].map((task) => task.stop())), connection.timeoutMs));
   }

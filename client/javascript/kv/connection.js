@@ -4,15 +4,14 @@ const { defaultName } = require("../cache/settings.js");
 const { Attempt } = require("./attempt.js");
 const { Channel } = require("./channel.js");
 const errors = require("./errors.js");
-const { Security } = require("./security.js");
+const { Security, keyHeadersOf } = require("./security.js");
 const { milliseconds } = require("./values.js");
-const { keepingAlive, sleep, within } = require("./waiting.js");
-const { encode } = require("./wire.js");
+const { holdProcess, releaseProcess, sleep } = require("./waiting.js");
+const { Watchdog } = require("./watchdog.js");
 
 const { ConditionFailedError, RingleaderError, UnavailableError, UnknownOutcomeError, ValidationError } = errors;
 const ATTEMPT_MS = 3000;
 const SILENCE_MAX_MS = 5000;
-const REQUEST_BYTES_MAX = 5 << 20;
 // The cluster remembers a write's id for 5 minutes, so all attempts must arrive before that.
 const TIMEOUT_MAX_MS = 240_000;
 // A younger channel may still be in its handshake, which a slow server would never finish if each failure ended it.
@@ -25,6 +24,19 @@ function unknownOutcome(method, cause) {
   return new UnknownOutcomeError(message, { cause });
 }
 
+/**
+ * Returns whether an error leaves the outcome of a write unknown. A refusal says nothing about the earlier attempts,
+ * and an unexpected status nothing about the last one.
+ * @param {Error} error
+ * @param {Attempt} last
+ * @param {boolean} earlierMayHaveRun
+ */
+function leavesDoubt(error, last, earlierMayHaveRun) {
+  if (!last.mayHaveRun) return earlierMayHaveRun;
+  if (error instanceof ConditionFailedError || error instanceof ValidationError) return false;
+  return earlierMayHaveRun || error instanceof UnavailableError || error.constructor === RingleaderError;
+}
+
 /** All calls go to one server until an attempt fails there. */
 class Connection {
   isClosed = false;
@@ -32,6 +44,12 @@ class Connection {
   cluster;
   /** @type {Set<{stop(): Promise<unknown> | void}>} Its watches, locks and kept keys. */
   tasks = new Set();
+  watchdog = new Watchdog();
+  /** The credentials of the latest attempt. */
+  keys = ["", "", ""];
+  #mark = "";
+  /** @type {Record<string, string>} */
+  #metadata = {};
   /** @type {Channel[][]} By address. A server may limit the streams of one. */
   #channels;
   #turns;
@@ -55,8 +73,6 @@ class Connection {
     this.#channels = this.addresses.map(() => []);
     this.#turns = this.addresses.map(() => 0);
     this.#current = crypto.randomInt(this.addresses.length);
-    /** Those of the latest attempt. */
-    this.keys = ["", "", ""];
   }
 
   /** The addresses, beginning with the one in use. */
@@ -64,9 +80,24 @@ class Connection {
     return this.addresses.map((_, index) => this.addresses[(index + this.#current) % this.addresses.length]);
   }
 
-  choose() {
-    const [current, channels] = [this.#current, this.#channels[this.#current]];
-    let chosen = channels.find((channel) => channel.hasRoom);
+  /**
+   * Returns the headers of a call, as the same object for as long as they do not change.
+   * @param {string[]} keys
+   * @param {string} mark
+   */
+  metadataOf(keys, mark) {
+    if (keys !== this.keys || mark !== this.#mark) {
+      [this.keys, this.#mark] = [keys, mark];
+      this.#metadata = { ...keyHeadersOf(keys), ...(mark && { "ringleader-cluster": mark }) };
+    }
+    return this.#metadata;
+  }
+
+  /** @param {"calls" | "watches" | undefined} kind Such a call needs no further stream where its exchange has one. */
+  choose(kind) {
+    const current = this.#current;
+    const channels = this.#channels[current];
+    let chosen = channels.find((each) => each.hasRoom || (kind && !each.isRetired && each.exchanges[kind].newest));
     if (!chosen) {
       chosen = new Channel(this.addresses[current], this.#turns[current], this.security?.certificates());
       this.#channels[current] = [...channels.filter((channel) => !channel.isRetired), chosen];
@@ -90,7 +121,9 @@ class Connection {
     this.#current = (this.#current + 1) % this.addresses.length;
   }
 
-  retire() {
+  /** Closes the channels of a closed client once its last attempt has ended. */
+  retireIfClosed() {
+    if (!this.isClosed || !this.watchdog.isEmpty) return;
     for (const channel of this.#channels.flatMap((channels) => channels.splice(0))) channel.retire();
   }
 
@@ -111,13 +144,7 @@ class Connection {
    * @param {import("./attempt.js").Limits} limits
    */
   async send(method, request, limits) {
-    const bytes = encode(`${method}Request`, request);
-    if (bytes.length > REQUEST_BYTES_MAX) {
-      throw new ValidationError(`a request has up to 5 MiB, and this one has ${bytes.length} bytes`);
-    }
-    const keys = this.security ? await within(this.security.keys(), limits.silenceMs, limits.signal) : this.keys;
-    if (!keys) throw new UnavailableError("the provider of the credentials has not answered in time");
-    return new Attempt(this, method, bytes, (this.keys = keys), limits).run();
+    return new Attempt(this, method, request, limits).run();
   }
 
   /**
@@ -128,49 +155,52 @@ class Connection {
     this.send(method, request, { silenceMs: SILENCE_MAX_MS, limitMs: Infinity, signal, onMessage });
 
   /**
-   * Makes a call of the program.
+   * Makes a call of the program, which keeps the process alive.
    * @param {string} method
-   * @param {object} request
+   * @param {Record<string, any>} request
    * @param {AbortSignal} [signal]
    */
-  async call(method, request, signal, timeoutMs = this.timeoutMs) {
+  async call(method, request, signal, timeoutMs = this.timeoutMs, silenceMs = ATTEMPT_MS) {
     this.checkOpen();
     signal?.throwIfAborted();
-    return keepingAlive(this.retry(method, request, timeoutMs, ATTEMPT_MS, signal));
+    holdProcess();
+    try {
+      return await this.retry(method, request, timeoutMs, silenceMs, signal);
+    } finally {
+      releaseProcess();
+    }
   }
 
   /**
    * Repeats a request until it has a definite answer.
    * @param {string} method
-   * @param {Record<string, any>} request
+   * @param {Record<string, any>} request A write gets its field `call` here, so two calls must not share the object.
    * @param {number} timeoutMs
    * @param {AbortSignal} [signal]
    */
   async retry(method, request, timeoutMs, silenceMs = ATTEMPT_MS, signal = undefined) {
     const id = WRITES.has(method) ? crypto.randomUUID() : undefined;
-    const deadline = performance.now() + timeoutMs;
+    // A second run would delete the keys that were written after the first.
+    const runsOnce = method === "DeletePrefix";
     const continuesState = Boolean(request.pageToken) && !request.keysOnly;
-    for (let attempt = 1, limitMs = timeoutMs; ; attempt++) {
+    for (let number = 1, limitMs = timeoutMs, mayHaveRun = false; ; number++) {
+      if (id) request.call = { id, attempt: number };
+      // Once a server may have seen the id, every wait counts, or a later attempt could outlast the cluster's memory.
+      const limits = { silenceMs, limitMs, isPatient: !mayHaveRun, signal, continuesState };
+      const attempt = new Attempt(this, method, request, limits);
       try {
-        return await this.send(method, id ? { ...request, call: { id, attempt } } : request, {
-          silenceMs,
-          limitMs,
-          signal,
-          continuesState,
-        });
+        return await attempt.run();
       } catch (caught) {
         let error = /** @type {Error} */ (caught);
-        if (error instanceof ConditionFailedError || error instanceof ValidationError) throw error;
-        const isUnavailable = error instanceof UnavailableError;
-        if (isUnavailable) {
-          const mayContinue = await sleep(Math.min(this.pauseMs(attempt), deadline - performance.now()), signal);
-          if (mayContinue && (limitMs = deadline - performance.now()) > 0) continue;
+        const isInDoubt = leavesDoubt(error, attempt, mayHaveRun);
+        mayHaveRun ||= attempt.mayHaveRun;
+        if (error instanceof UnavailableError && !(runsOnce && mayHaveRun)) {
+          const mayContinue = await sleep(Math.min(this.pauseMs(number), attempt.deadline - performance.now()), signal);
+          if (mayContinue && (limitMs = attempt.deadline - performance.now()) > 0) continue;
           const late = `No server has answered within ${timeoutMs} ms. The last attempt went to ${error.message}`;
           error = mayContinue ? new UnavailableError(late) : signal?.reason;
         }
-        // A refusal says nothing about the earlier attempts, and an unexpected status nothing about this one.
-        const isUnknown = attempt > 1 || isUnavailable || error.constructor === RingleaderError;
-        throw id && isUnknown ? unknownOutcome(method, error) : error;
+        throw (id || runsOnce) && isInDoubt ? unknownOutcome(method, error) : error;
       }
     }
   }

@@ -1,10 +1,9 @@
 // Releases the locks and kept keys at the end of the process. The event loop has ended by then, so a worker thread
 // sends the requests while this one blocks.
 const { workerThreads } = require("../builtins.js");
-const { headersOf } = require("./attempt.js");
-const { framed } = require("./channel.js");
-const { SERVER_NAMES } = require("./security.js");
-const { encode } = require("./wire.js");
+const { SERVER_NAMES, keyHeadersOf } = require("./security.js");
+const { framed, headersOf } = require("./stream.js");
+const { encodeRequest } = require("./wire.js");
 
 // It lets a release leave one unresponsive server. The locks of an unreachable cluster end with their terms.
 const WAIT_MS_MAX = 5000;
@@ -41,8 +40,8 @@ function releaseAll() {
     const [method, request] = claim.farewell() ?? [];
     if (!method || !request) return [];
     const { preferred: addresses, security, keys } = claim.connection;
-    const body = framed(encode(`${method}Request`, request));
-    return [{ addresses, certificates: security?.certificates(), headers: headersOf(method, keys), body }];
+    const [headers, body] = [headersOf(method, keyHeadersOf(keys)), framed(encodeRequest(method, request))];
+    return [{ addresses, certificates: security?.certificates(), headers, body }];
   });
   if (releases.length === 0) return;
   const done = new Int32Array(new SharedArrayBuffer(4));

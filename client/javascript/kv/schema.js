@@ -23,6 +23,7 @@ const responses = {
   Renew: "Done",
   Unlock: "Done",
   WatchLock: "WatchLockResponse",
+  Exchange: "CallsResponse",
   Calls: "CallsResponse",
 };
 

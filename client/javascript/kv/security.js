@@ -6,6 +6,7 @@ const { fs, os, path, performance } = builtins;
 
 // The name that all servers share would also match a node, which must never receive a secret.
 const SERVER_NAMES = ["coordinator.ringleader.internal", "gateway.ringleader.internal"];
+const KEY_HEADERS = ["ringleader-access-key-id", "ringleader-secret-access-key", "ringleader-session-token"];
 const PROFILE_AGE_MAX_MS = 1000;
 
 /** @typedef {import("./index").Credentials} Keys */
@@ -63,9 +64,27 @@ function defaultKeys() {
   };
 }
 
+/**
+ * @param {unknown} cause
+ * @returns {never}
+ */
+function failProvider(cause) {
+  throw new UnavailableError(`the provider of the credentials has failed: ${cause}`, { cause });
+}
+
+/**
+ * @param {string[]} keys
+ * @returns {Record<string, string>}
+ */
+function keyHeadersOf(keys) {
+  return Object.fromEntries(keys.map((key, index) => [KEY_HEADERS[index], key]).filter(([, key]) => key));
+}
+
 class Security {
   #provider;
   #certificates;
+  /** @type {string[] | undefined} */
+  #keys;
 
   /**
    * @param {string} folder
@@ -98,16 +117,28 @@ class Security {
     return { ...this.#certificates, servername: SERVER_NAMES[0], ALPNProtocols: ["h2"] };
   }
 
-  /** Resolves to the access key id, the secret and the session token. */
-  async keys() {
-    let keys;
+  /**
+   * Returns the access key id, the secret and the session token, as the same array for as long as they do not change.
+   * It returns a promise only if the provider does.
+   * @returns {string[] | Promise<string[]>}
+   */
+  keys() {
+    /** @type {any} */
+    let provided;
     try {
-      keys = await this.#provider();
+      provided = this.#provider();
     } catch (cause) {
-      throw new UnavailableError(`the provider of the credentials has failed: ${cause}`, { cause });
+      failProvider(cause);
     }
-    const parts = [keys.accessKeyId, keys.secretAccessKey, keys.sessionToken ?? ""];
-    if (parts.every((part) => typeof part === "string" && /^[ -~]*$/.test(part))) return parts;
+    if (!provided?.then) return this.#checked(provided);
+    return Promise.resolve(provided).then((keys) => this.#checked(keys), failProvider);
+  }
+
+  /** @param {Keys} keys */
+  #checked({ accessKeyId, secretAccessKey, sessionToken }) {
+    const parts = [accessKeyId, secretAccessKey, sessionToken ?? ""];
+    if (this.#keys?.every((part, index) => part === parts[index])) return this.#keys;
+    if (parts.every((part) => typeof part === "string" && /^[ -~]*$/.test(part))) return (this.#keys = parts);
     throw new ValidationError("the credentials lack a part, or contain a character that no key has");
   }
 }
@@ -118,4 +149,4 @@ function checkServerIdentity(_, { subjectaltname = "" }) {
   return new Error("the server's certificate is not that of a coordinator or a gateway");
 }
 
-module.exports = { SERVER_NAMES, Security, checkServerIdentity };
+module.exports = { SERVER_NAMES, Security, checkServerIdentity, keyHeadersOf };

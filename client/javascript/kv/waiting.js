@@ -5,16 +5,25 @@ let awaited = 0;
 /** @type {NodeJS.Timeout | undefined} */
 let anchor;
 
+/** Keeps the process alive until the matching releaseProcess(). */
+function holdProcess() {
+  if (awaited++ === 0) (anchor ??= timers.setInterval(() => {}, 1 << 30)).ref();
+}
+
+function releaseProcess() {
+  if (--awaited === 0) anchor?.unref();
+}
+
 /**
  * @template Result
  * @param {Promise<Result>} promise
  */
 async function keepingAlive(promise) {
-  if (awaited++ === 0) (anchor ??= timers.setInterval(() => {}, 1 << 30)).ref();
+  holdProcess();
   try {
     return await promise;
   } finally {
-    if (--awaited === 0) anchor?.unref();
+    releaseProcess();
   }
 }
 
@@ -64,4 +73,4 @@ function notify(callback, argument) {
   if (callback) Promise.resolve(argument).then(callback).catch(report);
 }
 
-module.exports = { keepingAlive, notify, sleep, within };
+module.exports = { holdProcess, keepingAlive, notify, releaseProcess, sleep, within };

@@ -40,6 +40,13 @@ async function measure(bucket, { key, count, writes_every: every = 0, keys = 1 }
   return ((performance.now() - began) / count) * 1000;
 }
 
+/** @type {(bucket: import("ringleader").Bucket, command: any) => Promise<void>} */
+async function putMany(bucket, { prefix, count, size }) {
+  const value = "x".repeat(size);
+  const puts = Array.from({ length: count }, (_, number) => bucket.put(prefix + number, value));
+  for (const put of await Promise.allSettled(puts)) if (put.status === "rejected") throw put.reason;
+}
+
 /** @type {(owner: any, steps: any[][], namesBuckets: boolean) => Promise<void>} */
 function commit(owner, steps, namesBuckets) {
   const transaction = owner.transaction();
@@ -96,6 +103,7 @@ function callsOf(command, signal) {
     update: () => target.update(key, changeOf(command), { ttlMs }),
     increment_counter: () => target.incrementCounter(key, command.by, { ttlMs }),
     put: () => target.put(key, value, { ttlMs, ifAbsent: command.if_absent, ifVersion, signal }),
+    put_many: () => putMany(target, command),
     delete: () => target.delete(key, { ifVersion }),
     increment: () => target.increment(key, command.by, { ttlMs }),
     touch: () => target.touch(key, ttlMs),
