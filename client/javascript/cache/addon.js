@@ -1,4 +1,5 @@
 // Loads client/board/node_addon.cc.
+const { fs, net } = require("../builtins.js");
 const { programPath } = require("../program.js");
 
 /**
@@ -21,4 +22,18 @@ function addon() {
   return (loaded = target.exports);
 }
 
-module.exports = { addon };
+/** @param {number} socket A result of connect(). This never throws, because it also runs among the exit handlers. */
+function closeSocket(socket) {
+  try {
+    fs.closeSync(socket);
+  } catch {
+    try {
+      // Deno's fs knows only the descriptors that it has opened itself, but its sockets adopt any.
+      new net.Socket({ fd: socket }).on("error", () => {}).destroy();
+    } catch {
+      // The descriptor ends with the process.
+    }
+  }
+}
+
+module.exports = { addon, closeSocket };

@@ -1,6 +1,6 @@
 // Lets the agents release their leases before this process exits, which may kill them.
 const { fs, performance, workerThreads } = require("../builtins.js");
-const { addon } = require("./addon.js");
+const { addon, closeSocket } = require("./addon.js");
 
 const WAIT_MS_MAX = 300; // the shortest lease term
 const GREETING_BYTES = 12;
@@ -34,9 +34,9 @@ function leave() {
       fs.writeSync(socket, LEAVE);
       awaitReply(socket, end);
     } catch {
-      // The agent has ended already.
+      // The agent has ended already, or this is Deno, whose fs cannot use the socket.
     }
-    fs.closeSync(socket);
+    closeSocket(socket);
   }
 }
 

@@ -1,6 +1,6 @@
 // Keeps a connection to one agent, and backs off while the agent fails. Each read advances the agent's start.
-const { fs, os, performance, timers, util } = require("../builtins.js");
-const { addon } = require("./addon.js");
+const { os, performance, timers, util } = require("../builtins.js");
+const { addon, closeSocket } = require("./addon.js");
 const { Connection, Kind, ownReply } = require("./connection.js");
 const { leaveAtExit } = require("./leaving.js");
 
@@ -150,7 +150,7 @@ class Link {
   }
 
   #disconnect() {
-    if (this.#ungreeted >= 0) fs.closeSync(this.#ungreeted);
+    if (this.#ungreeted >= 0) closeSocket(this.#ungreeted);
     this.#ungreeted = -1;
     this.#connection?.close(this.#failure);
     this.#connection = undefined;
