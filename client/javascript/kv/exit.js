@@ -4,6 +4,7 @@ const { workerThreads } = require("../builtins.js");
 const { SERVER_NAMES, keyHeadersOf } = require("./security.js");
 const { framed, headersOf } = require("./stream.js");
 const { encodeRequest } = require("./wire.js");
+const { announceClaims, awaitWorkersAtExit } = require("./workers.js");
 
 // It lets a release leave one unresponsive server. The locks of an unreachable cluster end with their terms.
 const WAIT_MS_MAX = 5000;
@@ -34,6 +35,7 @@ Promise.all(releases.map(async (release) => {
 
 /** @type {Set<Claim>} */
 const claims = new Set();
+let announceEnd = () => {};
 
 function releaseAll() {
   const releases = [...claims].flatMap((claim) => {
@@ -54,11 +56,25 @@ function releaseAll() {
   }
 }
 
+function onExit() {
+  releaseAll();
+  announceEnd();
+}
+
 /** @param {Claim} claim Returns a function that withdraws it. */
 function releaseAtExit(claim) {
-  if (claims.size === 0) process.on("exit", releaseAll);
+  if (claims.size === 0) {
+    process.on("exit", onExit);
+    announceEnd = announceClaims();
+  }
   claims.add(claim);
-  return () => claims.delete(claim) && claims.size === 0 && process.off("exit", releaseAll);
+  return () => {
+    if (!claims.delete(claim) || claims.size > 0) return;
+    process.off("exit", onExit);
+    announceEnd();
+  };
 }
+
+awaitWorkersAtExit(WAIT_MS_MAX);
 
 module.exports = { releaseAtExit };
