@@ -50,7 +50,7 @@ class UnknownOutcomeError extends RingleaderError {
   name = "UnknownOutcomeError";
 }
 
-module.exports = {
+const errors = {
   AccessDeniedError,
   ConditionFailedError,
   FenceLostError,
@@ -62,3 +62,18 @@ module.exports = {
   UnknownOutcomeError,
   ValidationError,
 };
+
+// A bundler may load the package twice, and an error of one copy must be an instance of the other copy's class. Each
+// prototype therefore has a mark that all copies share. A program's own subclass is tested in the usual way.
+for (const [name, type] of Object.entries(errors)) {
+  const mark = Symbol.for(`ringleader.${name}`);
+  Object.defineProperty(type.prototype, mark, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    /** @type {(this: Function, value: any) => boolean} */
+    value(value) {
+      return this === type ? value?.[mark] === true : Function.prototype[Symbol.hasInstance].call(this, value);
+    },
+  });
+}
+
+module.exports = errors;
