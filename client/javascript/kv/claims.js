@@ -10,7 +10,7 @@ const {
 } = require("./errors.js");
 const { releaseAtExit } = require("./exit.js");
 const { milliseconds } = require("./values.js");
-const { keepingAlive, sleep, within } = require("./waiting.js");
+const { keepingAlive, sleep, warn, within } = require("./waiting.js");
 
 // The clean-up goes on for at least this long, also after a caller with a shorter timeout has stopped waiting.
 const CLEAN_UP_MIN_MS = 10_000;
@@ -113,7 +113,8 @@ class Claim {
     const late = new UnavailableError("No server has answered in time.");
     const { error } = (await keepingAlive(within(finished, this.connection.timeoutMs))) ?? { error: late };
     if (error instanceof ConditionFailedError) throw new LostError(`${this.#subject} was lost: ${error.message}`);
-    if (error) throw new UnknownOutcomeError(`${this.#subject} may last until its term ends. ${error.message}`);
+    // The program can do nothing about a failure, and an exception would hide the result of its work.
+    if (error) warn(`${this.#subject} may not have been released, and then ends with its term: ${error.message}`);
   }
 }
 

@@ -168,7 +168,7 @@ export interface KeptKey extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** Returns false after the loss or the release. It never becomes true again. */
   isHeld(): boolean;
-  /** Rejects with LostError if it was lost before. After UnknownOutcomeError, it ends with its term at the latest. */
+  /** Rejects with LostError if it was lost before. Any other failure is a warning, and the term then ends it. */
   release(): Promise<void>;
 }
 

@@ -62,15 +62,19 @@ async function sleep(ms, signal) {
   return !signal?.aborted;
 }
 
+/** @param {string} message */
+function warn(message) {
+  process.emitWarning(message, "RingleaderWarning");
+}
+
 /**
  * Runs a callback of the program, whose failure must not end the caller.
  * @param {((argument: any) => unknown) | undefined} callback
  * @param {unknown} argument
  */
 function notify(callback, argument) {
-  const report = (/** @type {unknown} */ error) =>
-    process.emitWarning(`A callback has failed: ${error}`, "RingleaderWarning");
+  const report = (/** @type {unknown} */ error) => warn(`A callback has failed: ${error}`);
   if (callback) Promise.resolve(argument).then(callback).catch(report);
 }
 
-module.exports = { holdProcess, keepingAlive, notify, releaseProcess, sleep, within };
+module.exports = { holdProcess, keepingAlive, notify, releaseProcess, sleep, warn, within };
