@@ -35,6 +35,16 @@ function wholeStates(convert) {
 }
 
 /**
+ * Orders keys by their UTF-8, as the servers do. The operator < would put a surrogate pair before U+E000 to U+FFFF.
+ * @type {(left: [string, unknown], right: [string, unknown]) => number}
+ */
+function compareKeys([left], [right]) {
+  let place = 0;
+  while (place < left.length && left[place] === right[place]) place++;
+  return (left.codePointAt(place) ?? -1) - (right.codePointAt(place) ?? -1);
+}
+
+/**
  * @param {import("./codec.js").Format} format
  * @returns {Folder}
  */
@@ -42,7 +52,7 @@ function prefixStates(format) {
   /** @type {Map<string, unknown>} The delivered state, as a codec has read it. */
   const parsed = new Map();
   /** @type {Map<string, Buffer>} */
-  const newest = new Map();
+  let newest = new Map();
   /** @type {Map<string, Buffer> | undefined} */
   let delivered;
   /** @type {Map<string, Buffer | undefined>} The changes of a state that is not complete yet. */
@@ -66,13 +76,15 @@ function prefixStates(format) {
     },
     take() {
       if (!hasState || (delivered && changed.size === 0)) return undefined;
+      if ([...changed].some((key) => !delivered?.has(key))) newest = new Map([...newest].sort(compareKeys));
       delivered = new Map(newest);
       for (const key of format === BYTES ? [] : changed) {
         const bytes = newest.get(key);
         if (bytes) parsed.set(key, format.read(key, bytes));
         else parsed.delete(key);
       }
-      const value = { values: format === BYTES ? delivered : new Map(parsed), changed };
+      const values = format === BYTES ? delivered : new Map([...newest.keys()].map((key) => [key, parsed.get(key)]));
+      const value = { values, changed };
       changed = new Set();
       return { value };
     },
