@@ -49,6 +49,12 @@ class PackageTest(unittest.TestCase):
     def test_the_requests_of_a_failed_update_and_of_a_full_feed(self):
         self.run_tests("scripted_test.mjs")
 
+    def test_the_outcomes_and_timeouts_of_calls_on_a_stream(self):
+        self.run_tests("exchange_test.mjs")
+
+    def test_the_encoding_of_messages(self):
+        self.run_tests("wire_test.mjs")
+
     def test_the_declarations_follow_the_type_of_a_codec(self):
         printed = run(TOOLS / "node_modules/.bin/tsc", "--noEmit", "--strict", "--types", "node", "--module",
                       "nodenext", "--lib", "es2023", "--skipLibCheck", "generics.mts",

@@ -2,10 +2,15 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { LostError, ValidationError, connect } from "../../../../client/javascript/index.js";
+import * as ringleader from "../../../../client/javascript/index.js";
 
+const { ConditionFailedError, LostError, RingleaderError, ValidationError, connect } = ringleader;
+const PACKAGE = fileURLToPath(new URL("../../../../client/javascript", import.meta.url));
 const kv = connect({ timeoutMs: 120_000, cache: true });
 const bucket = await kv.bucket("javascript", { ordered: true });
 after(() => kv.close());
@@ -95,13 +100,72 @@ test("disposal releases, and a blocked event loop loses a lock", async () => {
 });
 
 test("process.exit() and an uncaught error release", async () => {
-  const index = JSON.stringify(fileURLToPath(new URL("../../../../client/javascript/index.js", import.meta.url)));
   for (const [end, code] of /** @type {[string, number][]} */ ([
     ["process.exit(7)", 7],
     ["throw new Error()", 1],
   ])) {
-    const program = `require(${index}).connect().lock("exit", { termMs: 3600000 }).then(() => { ${end}; })`;
+    const program = `require(${JSON.stringify(PACKAGE)}).connect().lock("exit", { termMs: 3600000 }).then(() => { ${end}; })`;
     assert.equal(spawnSync(process.execPath, ["-e", program]).status, code);
     await (await kv.lock("exit", { waitMs: 0 })).release();
+  }
+});
+
+/** @param {string} program Runs it with the package as `ringleader`, and returns its exit code. */
+function exitCodeOf(program) {
+  const load = `const ringleader = require(${JSON.stringify(PACKAGE)});`;
+  return spawnSync(process.execPath, ["-e", `const load = ${JSON.stringify(load)}; ${load} ${program}`]).status;
+}
+
+test("the end of the main thread releases the locks and kept keys of a worker", async () => {
+  const work = `(async (kv) => {
+    await kv.lock("worker", { termMs: 3600000 });
+    await (await kv.bucket("javascript")).keep("worker", "v", { termMs: 3600000 });
+    setInterval(() => {}, 1000);
+    require("worker_threads").parentPort.postMessage("holding");
+  })(ringleader.connect())`;
+  const worker = `new (require("worker_threads").Worker)(load + ${JSON.stringify(work)}, { eval: true })`;
+  assert.equal(exitCodeOf(`${worker}.on("message", () => process.exit(7))`), 7);
+  await (await kv.lock("worker", { waitMs: 0 })).release();
+  assert.equal(await bucket.get("worker"), undefined);
+});
+
+test("idle streams let the process end, also where fs cannot close the agent's socket, as in Deno", async () => {
+  const program = `(async (kv) => {
+    const bucket = await kv.bucket("javascript");
+    globalThis.watch = bucket.watch("flag");
+    await watch.next();
+    while (!kv.cacheStatistics().hits) await bucket.get("flag");
+    await kv.lock("deno", { termMs: 3600000 });
+    process.prependListener("exit", () => {
+      const fs = require("fs"), { closeSync } = fs;
+      fs.closeSync = () => { fs.closeSync = closeSync; throw new Error("Bad file descriptor"); };
+    });
+  })(ringleader.connect({ cache: true, timeoutMs: 120000 }))`;
+  assert.equal(exitCodeOf(program), 0);
+  await (await kv.lock("deno", { waitMs: 0 })).release();
+});
+
+test("an error of a second copy of the package is an instance of the first copy's classes", async (context) => {
+  const folder = mkdtempSync(`${tmpdir()}/ringleader-`);
+  context.after(() => rmSync(folder, { recursive: true }));
+  cpSync(PACKAGE, folder, { recursive: true });
+  const error = new (createRequire(import.meta.url)(folder).FenceLostError)("lost", "job");
+  class OwnError extends ConditionFailedError {}
+  const types = [ConditionFailedError, RingleaderError, LostError, OwnError];
+  const classesOf = (/** @type {unknown} */ value) => types.filter((type) => value instanceof type);
+  assert.deepEqual(classesOf(error), [ConditionFailedError, RingleaderError]);
+  assert.deepEqual(classesOf(new OwnError()), [ConditionFailedError, RingleaderError, OwnError]);
+  assert.deepEqual([null, "text", new Error()].flatMap(classesOf), []);
+});
+
+test("every state of a prefix is in the order of its keys", async () => {
+  const keys = ["sorted/a", "sorted/b", "sorted/\uffff", "sorted/\u{10000}"];
+  for (const each of [bucket, await kv.bucket("javascript", { codec: JSON })]) {
+    await bucket.batchWrite({ puts: { [keys[1]]: "1", [keys[3]]: "1" }, deletes: [keys[0], keys[2]] });
+    const watch = each.watchPrefix("sorted/");
+    await watch.next();
+    await bucket.transaction().put(keys[0], "1").put(keys[2], "1").commit();
+    assert.deepEqual([...(await watch.next()).value.values.keys()], keys);
+    watch.close();
   }
 });
