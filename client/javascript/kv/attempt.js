@@ -108,7 +108,7 @@ class Attempt {
     this.#end(new UnavailableError("this process has interrupted the attempt"));
   }
 
-  /** Finds a way for a request that no server has run. */
+  /** @returns {void} Finds a way for a request that no server has run. */
   dispatch() {
     if (this.#channel) this.#leave();
     const kind = EXCHANGES.get(this.method);
@@ -204,6 +204,7 @@ class Attempt {
   /**
    * @param {string} code
    * @param {string} details
+   * @returns {void}
    */
   onStatus(code, details) {
     if (this.#hasEnded) return;

@@ -149,10 +149,14 @@ class Connection {
 
   /**
    * Makes one attempt of a stream, which ends with UnavailableError after silence or the abort.
-   * @type {(method: string, request: object, signal: AbortSignal, onMessage: (message: any) => unknown) => Promise<any>}
+   * @param {string} method
+   * @param {object} request
+   * @param {AbortSignal} signal
+   * @param {(message: any) => unknown} onMessage
    */
-  stream = (method, request, signal, onMessage) =>
-    this.send(method, request, { silenceMs: SILENCE_MAX_MS, limitMs: Infinity, signal, onMessage });
+  stream(method, request, signal, onMessage) {
+    return this.send(method, request, { silenceMs: SILENCE_MAX_MS, limitMs: Infinity, signal, onMessage });
+  }
 
   /**
    * Makes a call of the program, which keeps the process alive.
@@ -186,6 +190,7 @@ class Connection {
     for (let number = 1, limitMs = timeoutMs, mayHaveRun = false; ; number++) {
       if (id) request.call = { id, attempt: number };
       // Once a server may have seen the id, every wait counts, or a later attempt could outlast the cluster's memory.
+      /** @type {import("./attempt.js").Limits} */
       const limits = { silenceMs, limitMs, isPatient: !mayHaveRun, signal, continuesState };
       const attempt = new Attempt(this, method, request, limits);
       try {

@@ -31,7 +31,8 @@ function errorOf(code, details, address, requestBytes) {
   if (ERRORS[code]) return new ERRORS[code](details);
   if (code === TOO_LARGE) {
     const cause = `the proxy at ${address} has refused a request of ${requestBytes} bytes with ${details}`;
-    return new errors.ValidationError(`${cause}; raise its limit, which is client_max_body_size in nginx, or send less`);
+    const step = "raise its limit, which is client_max_body_size in nginx, or send less";
+    return new errors.ValidationError(`${cause}; ${step}`);
   }
   const described = `${address}: ${code}: ${details}`;
   if (RETRYABLE.has(code)) return new errors.UnavailableError(described);

@@ -238,7 +238,7 @@ const encodeRequest = (method, request) => writer.encode(/** @type {Layout} */ (
 /** @type {(type: string, bytes: Buffer) => any} */
 const decode = (type, bytes) => new Reader(bytes, true).message(layouts[type], bytes.length);
 
-/** @type {(type: string, bytes: Buffer) => any} Its fields of bytes are views of the input, so nothing may keep them. */
+/** @type {(type: string, bytes: Buffer) => any} Its fields of bytes are views of the input; do not keep them. */
 const decodeInPlace = (type, bytes) => new Reader(bytes, false).message(layouts[type], bytes.length);
 
 module.exports = { decode, decodeInPlace, encode, encodeRequest };

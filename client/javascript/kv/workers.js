@@ -10,7 +10,7 @@ const WORDS = 1024;
 
 let isListening = false;
 
-/** @returns {Int32Array | undefined} It is missing if the main thread had not loaded this package at a worker's start. */
+/** @returns {Int32Array | undefined} A worker lacks it if it started before the main thread loaded this package. */
 function sharedWords() {
   return /** @type {any} */ (workerThreads.getEnvironmentData(NAME));
 }

@@ -104,8 +104,7 @@ test("process.exit() and an uncaught error release", async () => {
     ["process.exit(7)", 7],
     ["throw new Error()", 1],
   ])) {
-    const program = `require(${JSON.stringify(PACKAGE)}).connect().lock("exit", { termMs: 3600000 }).then(() => { ${end}; })`;
-    assert.equal(spawnSync(process.execPath, ["-e", program]).status, code);
+    assert.equal(exitCodeOf(`ringleader.connect().lock("exit", { termMs: 3600000 }).then(() => { ${end}; })`), code);
     await (await kv.lock("exit", { waitMs: 0 })).release();
   }
 });

@@ -53,8 +53,9 @@ async function bucketOf(context, serve, timeoutMs = 120_000) {
     let input = Buffer.alloc(0);
     stream.on("data", (/** @type {Buffer} */ part) => {
       input = Buffer.concat([input, part]);
-      for (let end; input.length >= 5 && input.length >= (end = 5 + input.readUInt32BE(1)); input = input.subarray(end)) {
+      for (let end; input.length >= 5 && input.length >= (end = 5 + input.readUInt32BE(1));) {
         const { calls = [] } = decode("CallsRequest", input.subarray(5, end));
+        input = input.subarray(end);
         for (const { request } of calls) served.puts.push(decode("PutRequest", request));
         if (calls.length > 0 && !stream.writableEnded) serve(served, number);
       }
