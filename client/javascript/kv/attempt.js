@@ -39,7 +39,7 @@ class Attempt {
   #keys;
   #mark = "";
   #dispatchedAt = 0;
-  /** The time of its dispatch, its sending or its last message, or of the last start of a call before it. */
+  /** The time of its dispatch, its sending or its last message, or of the last move of its queue. */
   #activeAt;
   #hasChangedCluster = false;
   #hasEnded = false;
@@ -153,9 +153,9 @@ class Attempt {
     this.mayHaveRun = true;
   }
 
-  /** Moves the deadline by the time in which earlier calls have started. */
+  /** Moves the deadline by the time in which the queue has moved. */
   #discountWait() {
-    const waitedMs = (this.#queue?.window.startedAt ?? 0) - this.#activeAt;
+    const waitedMs = (this.#queue?.movedAt ?? 0) - this.#activeAt;
     if (waitedMs <= 0) return;
     this.#activeAt += waitedMs;
     if (this.isPatient) this.deadline += waitedMs;
@@ -166,7 +166,7 @@ class Attempt {
     const { limitMs, silenceMs, onMessage } = this.#limits;
     // Nothing shows the progress of an upload, so a large request gets more time, but leaves half for a retry.
     const latest = this.#activeAt + Math.max(0, limitMs / 2 - silenceMs);
-    if (this.#queue) return Math.max(this.#activeAt, Math.min(this.#queue.progressAt, latest));
+    if (this.#queue) return Math.max(this.#activeAt, Math.min(this.#queue.uploadEndsAt, latest));
     const uploadedAt = Math.min(this.#activeAt + this.request.length / UPLOAD_BYTES_PER_MS, latest);
     if (this.#shared) return Math.max(uploadedAt, this.#shared.busyAt(onMessage ? undefined : this.#index));
     if (!this.#own) return this.#activeAt;

@@ -20,16 +20,18 @@ class Exchange {
   /** @type {Set<Attempt>} */
   #patient = new Set();
   #isDue = false;
-  #uploadEndsAt = 0;
+  #sentAt = 0;
+  /** The time by which the slowest link has carried the last message. Nothing shows progress until then. */
+  uploadEndsAt = 0;
 
   /** @param {import("./channel.js").Channel} channel */
   constructor(channel) {
     this.channel = channel;
   }
 
-  /** The last sign that the waiting calls will get their turn. A large upload shows none until its end. */
-  get progressAt() {
-    return Math.max(this.window.startedAt, this.#uploadEndsAt);
+  /** When the queue last moved. A sending counts too, because the program may block while it starts a burst. */
+  get movedAt() {
+    return Math.max(this.window.startedAt, this.#sentAt);
   }
 
   /** @param {Attempt} attempt */
@@ -95,7 +97,7 @@ class Exchange {
   #sendMessage(queue, stream) {
     /** @type {Attempt[]} */
     const attempts = [];
-    const now = performance.now();
+    const now = (this.#sentAt = performance.now());
     let [bytes, room] = [0, this.window.room];
     for (const attempt of queue) {
       if (attempts.length === MESSAGE_CALLS_MAX || bytes >= MESSAGE_BYTES || room <= 0) break;
@@ -105,7 +107,7 @@ class Exchange {
       bytes += attempt.request.length + CALL_BYTES;
       room -= costOf(attempt.request);
     }
-    this.#uploadEndsAt = now + bytes / UPLOAD_BYTES_PER_MS;
+    this.uploadEndsAt = now + bytes / UPLOAD_BYTES_PER_MS;
     if (attempts.length > 0) stream.send(attempts, now);
   }
 }

@@ -6,6 +6,7 @@ const [VARINT, FIXED64, DELIMITED, FIXED32] = [0, 1, 2, 5];
 /** @type {Record<string, number>} The other types are delimited. */
 const FORMS = { bool: VARINT, uint32: VARINT, uint64: VARINT, int64: VARINT, fixed64: FIXED64 };
 const SCRATCH_BYTES = 64 << 10;
+const SCRATCH_BYTES_MAX = 1 << 20; // A buffer that has grown beyond this is not kept.
 const NUMBER_BYTES_MAX = 10;
 // A loop copies a shorter text faster than a call of Node's native code does.
 const SHORT_TEXT_LENGTH = 64;
@@ -42,7 +43,7 @@ class Writer {
       this.#bytes.copy(encoded, 0, 0, this.#place);
       return encoded;
     } finally {
-      if (this.#bytes.length > SCRATCH_BYTES) this.#bytes = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
+      if (this.#bytes.length > SCRATCH_BYTES_MAX) this.#bytes = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
     }
   }
 

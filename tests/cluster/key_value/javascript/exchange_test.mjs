@@ -123,3 +123,10 @@ test("a write that a server has seen is not sent after its timeout, however long
   await assert.rejects(seen, { name: /UnknownOutcomeError|UnavailableError/ });
   assert.ok(keys.lastIndexOf("seen") <= 0, `the server has got ${keys}`);
 });
+
+test("a program that blocks while it starts a burst does not use up the timeouts", async (context) => {
+  const put = (await bucketOf(context, (served) => served.answerAll(), 500)).put("k", "v");
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600);
+  // A busy machine may answer too late, but the put must have been sent.
+  await put.catch((error) => assert.equal(error.name, "UnknownOutcomeError"));
+});

@@ -15,9 +15,11 @@ test("numbers and nested lengths survive at each of their sizes", () => {
     const place = { waiter: 2n ** bits - 1n, ticket: 2n ** bits - 1n };
     assert.deepEqual(decode("Place", encode("Place", place)), place);
   }
-  // The second write crosses the end of the scratch buffer at each of its bytes.
+  // The second write crosses the end of the scratch buffer at each of its bytes. A huge message resets that buffer.
+  const huge = { value: Buffer.alloc(1 << 20) };
   for (const limit of [128, 16_384, 65_536]) {
     for (let size = limit - 250; size <= limit; size++) {
+      if (limit === 65_536) encode("Value", huge);
       const writes = [Math.max(0, size), 200].map((length) => ({ key: "k", value: Buffer.alloc(length, 7) }));
       assert.deepEqual(decode("BatchWriteRequest", encode("BatchWriteRequest", { writes })), { writes });
     }
