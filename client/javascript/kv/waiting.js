@@ -5,16 +5,25 @@ let awaited = 0;
 /** @type {NodeJS.Timeout | undefined} */
 let anchor;
 
+/** Keeps the process alive until the matching releaseProcess(). */
+function holdProcess() {
+  if (awaited++ === 0) (anchor ??= timers.setInterval(() => {}, 1 << 30)).ref();
+}
+
+function releaseProcess() {
+  if (--awaited === 0) anchor?.unref();
+}
+
 /**
  * @template Result
  * @param {Promise<Result>} promise
  */
 async function keepingAlive(promise) {
-  if (awaited++ === 0) (anchor ??= timers.setInterval(() => {}, 1 << 30)).ref();
+  holdProcess();
   try {
     return await promise;
   } finally {
-    if (--awaited === 0) anchor?.unref();
+    releaseProcess();
   }
 }
 
@@ -53,15 +62,19 @@ async function sleep(ms, signal) {
   return !signal?.aborted;
 }
 
+/** @param {string} message */
+function warn(message) {
+  process.emitWarning(message, "RingleaderWarning");
+}
+
 /**
  * Runs a callback of the program, whose failure must not end the caller.
  * @param {((argument: any) => unknown) | undefined} callback
  * @param {unknown} argument
  */
 function notify(callback, argument) {
-  const report = (/** @type {unknown} */ error) =>
-    process.emitWarning(`A callback has failed: ${error}`, "RingleaderWarning");
+  const report = (/** @type {unknown} */ error) => warn(`A callback has failed: ${error}`);
   if (callback) Promise.resolve(argument).then(callback).catch(report);
 }
 
-module.exports = { keepingAlive, notify, sleep, within };
+module.exports = { holdProcess, keepingAlive, notify, releaseProcess, sleep, warn, within };
