@@ -3,7 +3,8 @@
 Four workers run beside each process of clients, and share its faults. One uses the C++ library with stepping clocks.
 The others use the packages of Python, Go and JavaScript with the cache, through the gateways in the coordinators. All
 use the same lock and keys. The faults aim at the lock's holder. A worker that is killed while it waits stays in the
-lock's queue. The packages' workers also update a sum and follow its feed (nemesis_services.py).
+lock's queue. The packages' workers also update a sum and follow its feed (nemesis_services.py). In all
+processes but the first, they call through a balancer that cuts their connections.
 """
 
 import collections
@@ -27,6 +28,7 @@ from toolchains import OUTPUT, go
 
 WORKER = f"{BIN}/key-value-worker"
 SOURCES = Path(ROOT, "tests/cluster/key_value")
+BALANCER_PORT = 7999  # in the namespace of each process of clients
 MARKS = ("idle", "services")  # The checker in C++ does not read these lines.
 
 
@@ -54,6 +56,12 @@ class KeyValueLoad:
         (writer := threading.Thread(target=self.keep_offset, daemon=True)).start()
         cluster.beneath.callback(writer.join)
         cluster.beneath.callback(self.has_ended.set)
+        self.cuts, self.balanced = Path(cluster.directory, "balancer.cuts"), list(CLIENT_PROCESSES)[1:]
+        for name in self.balanced:
+            with self.cuts.open("a") as cuts:
+                cluster.beneath.enter_context(subprocess.Popen(
+                    [*cluster.network.enter(name), sys.executable, str(Path(__file__).with_name("cutting_balancer.py")),
+                     str(BALANCER_PORT), cluster.coordinators], stdin=subprocess.PIPE, stdout=cuts))
         for name in CLIENT_PROCESSES:
             self.start(name)
             cluster.beneath.callback(self.kill, name)
@@ -78,8 +86,10 @@ class KeyValueLoad:
             number = len(self.files)
             self.files.append(Path(self.cluster.directory, f"key-value-{number}.events"))
             self.languages.append(language)
+            is_balanced = language != "C++" and name in self.balanced
+            addresses = f"127.0.0.1:{BALANCER_PORT}" if is_balanced else self.cluster.coordinators
             with self.files[-1].open("w") as events:
-                command = [*self.cluster.network.enter(name), *words, self.cluster.coordinators, str(number)]
+                command = [*self.cluster.network.enter(name), *words, addresses, str(number)]
                 self.workers[name][number] = subprocess.Popen(
                     command, stdin=subprocess.PIPE, stdout=events,
                     env={**os.environ, "RINGLEADER_BIN": BIN, "RAW_CLOCK_OFFSET": str(self.offset_file)})
@@ -151,7 +161,9 @@ class KeyValueLoad:
             await_true(HEAL_SECONDS, lambda: not self.services_violation(), self.services_violation, every=1)
         except AssertionError as error:
             return [f"key-value: {error}"]
-        failures = []
+        cuts = self.cuts.read_text().count("cut")
+        print(f"key-value: the balancers have cut {cuts} connections", flush=True)
+        failures = [] if cuts else ["key-value: no balancer has cut a connection"]
         for language in prepare_workers():
             counts = self.counts(language)
             print(f"key-value in {language}: {counts['a']} locks acquired, {counts['l']} lost, "
