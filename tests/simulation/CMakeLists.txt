@@ -33,7 +33,8 @@ ringleader_library(key_value_load PLAIN
   SOURCES key_value/key_value_history.cc key_value/key_value_worker.cc
   DEPS ringleader::client)
 ringleader_library(key_value_simulation PLAIN
-  SOURCES key_value/key_value_faults.cc key_value/key_value_run.cc key_value/key_value_scenes.cc
+  SOURCES key_value/exchange_client.cc key_value/key_value_faults.cc key_value/key_value_run.cc
+    key_value/key_value_scenes.cc key_value/prefix_scenes.cc
     key_value/prefix_checker.cc key_value/prefix_run.cc key_value/service_worker.cc key_value/write_chain.cc
   DEPS ringleader::key_value_load ringleader::cluster_simulation)
 set(worlds ringleader::sick_simulation ringleader::region_simulation ringleader::key_value_simulation)

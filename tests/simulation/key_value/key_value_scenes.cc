@@ -94,6 +94,12 @@ class KeyValueScenes {
       simulation_.RunFor(milliseconds(50));
     simulation_.RunFor(drift);
     Expect(!is_read(), "lifetimes: a client with a slow link has read an expired value");
+    Expect(buckets_[kReader].Put("late/b", "5", {.ttl = seconds(3)}).ok(), "a put has failed");
+    while (buckets_[1].Get("late/b").value().has_value()) simulation_.RunFor(milliseconds(50));
+    simulation_.RunFor(drift);
+    Expect(random_.Chance(0.5) ? buckets_[kReader].Increment("late/b").value_or(0) == 1
+                               : buckets_[kReader].Put("late/b", "", {.if_absent = true}).ok(),
+           "lifetimes: the write of a client with a slow link has found an expired value");
     world_.network().MendLinks();
     simulation_.RunFor(seconds(6));
   }

@@ -7,6 +7,7 @@
 #include "tests/simulation/cluster/cluster_upgrade.h"
 #include "tests/simulation/key_value/key_value_faults.h"
 #include "tests/simulation/key_value/prefix_checker.h"
+#include "tests/simulation/key_value/prefix_scenes.h"
 
 namespace ringleader::simulation {
 namespace {
@@ -19,6 +20,7 @@ constexpr const char* kFollowedBucket = "followed";
 ClusterOptions DrawPrefixCluster(Random& random) {
   ClusterOptions cluster = DrawKeyValueCluster(random);
   cluster.cache_bytes = {1 << 20, 0, 4 << 20};
+  if (random.Chance(0.4)) cluster.lease_terms = {seconds(5)};
   if (random.Chance(0.3)) cluster.coordinator_versions.newest = kClusterVersionOldest;
   return cluster;
 }
@@ -28,8 +30,9 @@ class PrefixRun {
   explicit PrefixRun(uint64_t seed) : seed_(seed), simulation_(seed) {}
 
   RunResult Run() {
-    for (const auto phase : {&PrefixRun::Form, &PrefixRun::Raise, &PrefixRun::InjectFaults,
-                             &PrefixRun::Settle, &PrefixRun::ReadBesideWriters}) {
+    for (const auto phase :
+         {&PrefixRun::Form, &PrefixRun::Raise, &PrefixRun::PlayScene, &PrefixRun::InjectFaults,
+          &PrefixRun::Settle, &PrefixRun::ReadBesideWriters}) {
       if (world_.violation().empty()) (this->*phase)();
     }
     RunResult result = ResultOf(seed_, simulation_, world_.network().counts());
@@ -102,6 +105,19 @@ class PrefixRun {
     });
   }
 
+  void PlayScene() {
+    AwaitPlacement();
+    PlayPrefixScene(world_, random_.Fork());
+  }
+
+  void AwaitPlacement() {
+    Await("the leaders stay uneven", seconds(120), [&] {
+      std::string why;
+      return world_.Placed(&why);
+    });
+    simulation_.RunFor(seconds(5));
+  }
+
   void InjectFaults() {
     for (int round = 0; round < 3; ++round) {
       simulation_.RunFor(milliseconds(random_.Below(2000)));
@@ -113,11 +129,7 @@ class PrefixRun {
 
   void Settle() {
     truth_.restarts_feeds = false;
-    Await("the leaders stay uneven", seconds(120), [&] {
-      std::string why;
-      return world_.Placed(&why);
-    });
-    simulation_.RunFor(seconds(5));
+    AwaitPlacement();
     for (const auto& chain : truth_.chains) chain->Stop();
     Await("a writer does not stop", seconds(120),
           [&] { return std::ranges::all_of(truth_.chains, &WriteChain::is_idle); });

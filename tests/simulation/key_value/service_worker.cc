@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gateway/key_value/key_value_service.h"
+#include "gateway/key_value/method_table.h"
 #include "tests/simulation/key_value/key_value_worker.h"
 
 namespace ringleader::simulation {
@@ -29,29 +30,11 @@ Message Parsed(const std::string& bytes) {
 
 uint64_t NumberIn(const std::string& text) { return text.empty() ? 0 : std::stoull(text); }
 
-absl::StatusOr<std::string> OnlyResultIn(const std::string& response) {
-  const kv::v1::CallResult result = Parsed<kv::v1::CallsResponse>(response).results(0);
-  if (result.code() == 0) return result.response();
-  return absl::Status(static_cast<absl::StatusCode>(result.code()), result.message());
+bool MayShare(const char* method) {
+  return gateway::KeyValueMethod::Find(method)->sharing != gateway::KeyValueMethod::Sharing::kNever;
 }
 
 }  // namespace
-
-class ServiceWorker::StreamHandler : public CallHandler {
- public:
-  StreamHandler(Executor& executor, std::function<void(const std::string&)> take, Task ended)
-      : executor_(executor), take_(std::move(take)), ended_(std::move(ended)) {}
-
-  void OnMessage(std::string message) override {
-    executor_.Post([take = take_, bytes = std::move(message)] { take(bytes); });
-  }
-  void OnEnd(const absl::Status& /*status*/) override { executor_.Post(std::move(ended_)); }
-
- private:
-  Executor& executor_;
-  const std::function<void(const std::string&)> take_;
-  Task ended_;
-};
 
 ServiceWorker::ServiceWorker(ClusterWorld& world, HostId host,
                              std::function<void(const KeyValueEvent&)> record)
@@ -62,7 +45,8 @@ ServiceWorker::ServiceWorker(ClusterWorld& world, HostId host,
       threads_(world.simulation(), world.options().task_time_max, "service-worker"),
       executor_(threads_.Start("worker")),
       network_(world.network().NewEndpoint(host, nullptr)),
-      calls_(*network_, *executor_) {
+      calls_(*network_, *executor_),
+      shared_calls_(*network_, *executor_, random_.Fork()) {
   for (const HostId each : world.Hosts(MachineKind::kCoordinator))
     servers_.push_back(world.machine(each).address);
   for (const auto loop :
@@ -83,30 +67,37 @@ void ServiceWorker::Ask(const char* method, Request request,
     // The retry policy of gRPC sends an attempt again unchanged, and a caller need not count.
     if (counts && random_.Chance(0.7)) call.set_attempt(call.attempt() + 1);
   }
-  const bool is_shared = absl::string_view(method) == "Increment" && random_.Chance(0.5);
-  kv::v1::CallsRequest shared;
-  shared.add_calls()->set_method(method);
-  shared.mutable_calls(0)->set_request(request.SerializeAsString());
-  calls_.Call(servers_[random_.Below(servers_.size())],
-              absl::StrCat(gateway::kKeyValuePrefix, is_shared ? "Calls" : method),
-              is_shared ? shared.SerializeAsString() : request.SerializeAsString(),
-              {.timeout = random_.Chance(0.1) ? milliseconds(2) : milliseconds(2000)},
-              [this, method, request, done, is_shared](absl::StatusOr<std::string> answer) {
-                if (is_shared && answer.ok()) answer = OnlyResultIn(*answer);
-                if (IsDefinite(answer.status()) && !random_.Chance(0.2))
-                  return answer.ok() ? done(Parsed<Response>(*answer)) : done(answer.status());
-                executor_->PostAfter(
-                    milliseconds(random_.Below(50)),
-                    [this, method, request, done] { Ask<Response>(method, request, done); });
-              });
+  const std::string& server = servers_[random_.Below(servers_.size())];
+  const milliseconds timeout(random_.Chance(0.1) ? 2 : 2000);
+  const auto take = [this, method, request, done](const absl::StatusOr<std::string>& answer) {
+    if (IsDefinite(answer.status()) && !random_.Chance(0.2))
+      return answer.ok() ? done(Parsed<Response>(*answer)) : done(answer.status());
+    executor_->PostAfter(milliseconds(random_.Below(50)),
+                         [this, method, request, done] { Ask<Response>(method, request, done); });
+  };
+  const std::string bytes = request.SerializeAsString();
+  if (!MayShare(method) || random_.Chance(0.3)) {
+    return calls_.Call(server, absl::StrCat(gateway::kKeyValuePrefix, method), bytes,
+                       {.timeout = timeout}, take);
+  }
+  // Copies of an attempt make a batch. Each may be the one that applies.
+  for (uint64_t copies = random_.Chance(0.3) ? random_.Below(4) : 0; copies > 0; --copies)
+    shared_calls_.Start(server, method, bytes, timeout, {.done = [](const auto&) {}});
+  shared_calls_.Start(server, method, bytes, timeout, {.done = take});
 }
 
 void ServiceWorker::Listen(const char* method, const google::protobuf::MessageLite& request,
                            std::function<void(const std::string&)> take, Task ended) {
+  const std::string& server = servers_[random_.Below(servers_.size())];
+  const milliseconds timeout(is_stopped_ ? 600'000 : random_.Between(1, 8000));
+  if (MayShare(method) && random_.Chance(0.6)) {
+    const auto end = std::make_shared<Task>(std::move(ended));
+    return shared_calls_.Start(server, method, request.SerializeAsString(), timeout,
+                               {std::move(take), [end](const auto&) { std::move (*end)(); }});
+  }
   const auto call = network_->Start(
-      servers_[random_.Below(servers_.size())], absl::StrCat(gateway::kKeyValuePrefix, method),
-      {.timeout = milliseconds(is_stopped_ ? 600'000 : random_.Between(1, 8000))},
-      std::make_unique<StreamHandler>(*executor_, std::move(take), std::move(ended)));
+      server, absl::StrCat(gateway::kKeyValuePrefix, method), {.timeout = timeout},
+      std::make_unique<PostingHandler>(*executor_, std::move(take), std::move(ended)));
   call->Send(request.SerializeAsString());
   call->Finish(absl::OkStatus());
 }

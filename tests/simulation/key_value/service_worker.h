@@ -13,6 +13,7 @@
 #include "common/net/unary_client.h"
 #include "ringleader/kv/v1/kv.pb.h"
 #include "tests/simulation/cluster/cluster_world.h"
+#include "tests/simulation/key_value/exchange_client.h"
 #include "tests/simulation/key_value/key_value_history.h"
 
 namespace ringleader::simulation {
@@ -29,7 +30,6 @@ class ServiceWorker {
 
  private:
   using Kind = KeyValueEvent::Kind;
-  class StreamHandler;
 
   // Repeats a request until it has a definite answer.
   template <typename Response, typename Request>
@@ -61,6 +61,7 @@ class ServiceWorker {
   const std::unique_ptr<Executor> executor_;
   std::unique_ptr<Network> network_;
   UnaryClient calls_;
+  ExchangeClient shared_calls_;
   bool is_stopped_ = false;
   int loops_ = 3;
 

@@ -69,6 +69,8 @@ MUTANTS = [
     Mutant("lifetimes-trust-late-time", "buckets: a slow link prolongs the lifetime of a value", KEY_VALUE),
     Mutant("lifetimes-follow-client", "buckets: a client's own clock decides whether a value exists", KEY_VALUE),
     Mutant("kept-keys-end-in-outage", "buckets: the term of a kept key runs during an outage", KEY_VALUE),
+    Mutant("stream-confuses-results", "service: a result goes to another call of its stream", KEY_VALUE),
+    Mutant("write-trusts-clients-time", "leader: a write finds a value that a read has found expired", KEY_VALUE),
     Mutant("key-value-call-is-unnamed", "service: a retried write applies again", KEY_VALUE),
     Mutant("renewal-keeps-offered-term", "service: waiters count the term of the offer, not the holder's", KEY_VALUE),
     Mutant("waiter-restarts-term", "locks: each new first waiter starts a dead holder's term again", KEY_VALUE),
