@@ -76,6 +76,7 @@ absl::StatusOr<model::Placeholders> PlaceholdersWith(const data::v1::Expressions
 
 absl::Status ParseExpressions(const data::v1::Expressions& expressions, bool is_update,
                               const model::KeySchema& key, WriteParts* parts) {
+  if (expressions.ByteSizeLong() == 0) return absl::OkStatus();
   ASSIGN_OR_RETURN(Item values, ValuesOfWrite(expressions, parts->now));
   ASSIGN_OR_RETURN(parts->placeholders, PlaceholdersWith(expressions, std::move(values)));
   if (is_update && !expressions.update().empty()) {

@@ -175,7 +175,10 @@ class PageMerge : public std::enable_shared_from_this<PageMerge> {
       page.next = entries_.rbegin()->first;
     }
     page.entries.reserve(entries_.size());
-    for (auto& [key, entry] : entries_) page.entries.emplace_back(key, std::move(entry));
+    while (!entries_.empty()) {
+      auto first = entries_.extract(entries_.begin());
+      page.entries.emplace_back(std::move(first.key()), std::move(first.mapped()));
+    }
     done_(std::optional(std::move(page)));
   }
 

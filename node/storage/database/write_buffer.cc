@@ -17,7 +17,7 @@ constexpr size_t kAppendedMax = 8192;
 // The blocks grow with the buffer, so that an idle database stays small.
 constexpr size_t kBufferBlockBytesMin = 4 << 10;
 constexpr size_t kBufferBlockBytesMax = 64 << 10;
-constexpr size_t kTreeBytesPerKey = 32;
+constexpr size_t kTreeBytesPerKey = 34;  // with its filter
 
 }  // namespace
 
@@ -75,8 +75,12 @@ void WriteBuffer::InsertAppended() {
     if (place->newest != entry.newest)
       entry.newest->older = std::exchange(place->newest, entry.newest);
     hint = std::next(place);
+    filter_.Add(entry.high, entry.low);
   }
   appended_.clear();
+  if (tree_.size() <= filter_.capacity()) return;
+  filter_ = HeadFilter(2 * tree_.size());
+  for (const Entry& entry : tree_) filter_.Add(entry.high, entry.low);
 }
 
 WriteBuffer::Tree::const_iterator WriteBuffer::LowerBound(absl::string_view key) {
@@ -86,7 +90,9 @@ WriteBuffer::Tree::const_iterator WriteBuffer::LowerBound(absl::string_view key)
 const WriteBuffer::Version* WriteBuffer::Find(absl::string_view key) {
   MutexLock lock(mutex_);
   InsertAppended();
-  const auto found = tree_.find(Sought{Head(key), key});
+  const Sought sought{Head(key), key};
+  if (!filter_.MayContain(sought.high, sought.low)) return nullptr;
+  const auto found = tree_.find(sought);
   return found == tree_.end() ? nullptr : found->newest;
 }
 
@@ -122,6 +128,8 @@ void WriteBuffer::Cursor::MoveFrom(Tree::const_iterator place, bool is_forward) 
     version_ = place_->newest;
     while (version_ != nullptr && version_->sequence > sequence_) version_ = version_->older;
   }
+  // The versions lie in the order of their writes, so each step would miss the processor's cache.
+  if (place != last) __builtin_prefetch((is_forward ? place : std::prev(place))->newest);
 }
 
 }  // namespace ringleader

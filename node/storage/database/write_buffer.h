@@ -18,6 +18,7 @@
 #include "absl/strings/string_view.h"
 #include "common/base/mutex.h"
 #include "leveldb/write_batch.h"
+#include "node/storage/database/head_filter.h"
 
 namespace ringleader {
 
@@ -77,6 +78,7 @@ class WriteBuffer {
 
   Mutex mutex_;
   Tree tree_ ABSL_GUARDED_BY(mutex_);
+  HeadFilter filter_ ABSL_GUARDED_BY(mutex_) = HeadFilter(0);  // of the tree's keys
   std::vector<Entry> appended_ ABSL_GUARDED_BY(mutex_);
   uint32_t sequence_ ABSL_GUARDED_BY(mutex_) = 0;  // of the newest version
   std::vector<std::unique_ptr<char[]>> blocks_ ABSL_GUARDED_BY(mutex_);

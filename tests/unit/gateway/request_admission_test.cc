@@ -79,6 +79,21 @@ class RequestAdmissionTest : public testing::Test {
   uint64_t running_max_ = 0;
 };
 
+TEST_F(RequestAdmissionTest, ABatchHoldsOnlyThePlacesOfItsRequestsThatRun) {
+  std::vector<RequestAdmission::Ticket> tickets;
+  const auto enter = [&] {
+    admission_.Enter({.operation = "Put", .table = "t", .is_patient = true, .requests = 64},
+                     [&](auto ticket, bool) { tickets.push_back(ticket.value()); });
+  };
+  constexpr size_t kBatches = 40;
+  for (size_t batch = 0; batch < kBatches; ++batch) enter();
+  const size_t started = tickets.size();
+  EXPECT_LT(started, kBatches / 2);
+  for (size_t batch = 0; batch < tickets.size(); ++batch)
+    admission_.Leave(RequestAdmission::Ticket(tickets[batch]), true, 0, Duration(0), 63);
+  EXPECT_EQ(tickets.size(), kBatches);
+}
+
 TEST_F(RequestAdmissionTest, TheExcessIsThrottledAndTheRestStaysFast) {
   Load busy;
   Load light{.table = "light"};
