@@ -111,10 +111,10 @@ std::optional<bool> NoteFailedCounterWrite(const absl::Status& failure, const Cl
   if (!item.has_value()) return false;
   const bool is_same = std::exchange(change.found, *item) == *item;
   std::optional<bool> is_live;
-  if (!ExpiryMillis(*item, kBucketExpiry, clock).has_value() || failed == kReset) {
-    is_live = true;
-  } else if (failed == kReplace && is_same) {
+  if (MillisToExpiry(*item, kBucketExpiry, clock) <= 0 || (failed == kReplace && is_same)) {
     is_live = false;
+  } else if (!ExpiryMillis(*item, kBucketExpiry, clock).has_value() || failed == kReset) {
+    is_live = true;
   }
   // A value that another client has changed meanwhile has most likely become a number.
   if (failed == kAdd || is_same) change.step = is_live == true ? kReplace : kReset;

@@ -124,6 +124,7 @@ void CallStream::StartHeldReads() {
     next.batch.arrival.socket_wait = HolderElapsed(next.arrived, service_.parts().clock.Now());
     Start(std::move(next));
   }
+  if (!held_reads_.empty()) results_->AwaitRoom();
 }
 
 void CallStream::OnSendIdle() {

@@ -18,6 +18,7 @@ constexpr uint64_t kUnreadResultsStep = 16 << 10;
 // Behind so many unread bytes, a watch keeps its news, and a read does not start.
 constexpr uint64_t kWatchBacklogBytesMax = 64 << 10;
 constexpr uint64_t kReadBacklogBytesMax = 4 << 20;
+constexpr Duration kReadsStallMin = std::chrono::milliseconds(50);
 // A client that sends calls and reads no result loses its stream after so many.
 constexpr size_t kUnreadResultsMax = 1 << 16;
 constexpr uint64_t kStreamWindowBytesMin = 32 << 10;
@@ -72,6 +73,7 @@ StreamResults::StreamResults(const KeyValueService& service, const IncomingCall&
     : stream_(incoming.call),
       reader_(service.NewReader(incoming)),
       state_(service.parts().state),
+      executor_(service.shard(0).path().executor()),
       windows_bytes_(service.parts().calls->admission().bytes_max() / 2) {
   ++state_->call_streams;
 }
@@ -91,7 +93,10 @@ CallPointer StreamResults::Open(uint32_t index, ServedCall::Kind kind, Duration 
 
 CallPointer StreamResults::Close(std::map<uint32_t, OpenCall>::iterator open) {
   open->second.outlet->has_left = true;
-  if (open->second.is_counted_read) --reads_;
+  if (open->second.read_round == read_round_) {
+    --reads_;
+    has_read_ended_ = true;
+  }
   return std::move(open_.extract(open).mapped().call);
 }
 
@@ -123,9 +128,31 @@ void StreamResults::CountReads(const std::vector<uint32_t>& indexes) {
   for (const uint32_t index : indexes) {
     const auto open = open_.find(index);
     if (open == open_.end()) continue;
-    open->second.is_counted_read = true;
+    open->second.read_round = read_round_;
     ++reads_;
   }
+}
+
+void StreamResults::AwaitRoom() {
+  MutexLock lock(mutex_);
+  if (std::exchange(awaits_room_, true)) return;
+  has_read_ended_ = false;
+  executor_.PostAfter(kReadsStallMin, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->ReviewReads();
+  });
+}
+
+// The expected size halves, so that many stalled reads pass in a few rounds. One result restores
+// it.
+void StreamResults::ReviewReads() {
+  MutexLock lock(mutex_);
+  awaits_room_ = false;
+  if (!has_read_ended_ && unread_bytes_ == 0) {
+    ++read_round_;
+    reads_ = 0;
+    read_bytes_ -= read_bytes_ / 2;
+  }
+  SendSoon();
 }
 
 bool StreamResults::Deliver(kv::v1::CallResult result) {
@@ -134,7 +161,7 @@ bool StreamResults::Deliver(kv::v1::CallResult result) {
     MutexLock lock(mutex_);
     const auto open = open_.find(result.index());
     if (open == open_.end()) return false;
-    if (open->second.is_counted_read)
+    if (open->second.read_round != 0)
       read_bytes_ = std::max(BytesOfResult(result), read_bytes_ - read_bytes_ / 8);
     if (result.index() > 0 && MUTANT("stream-confuses-results"))
       result.set_index(result.index() - 1);

@@ -37,6 +37,10 @@ class StreamResults : public std::enable_shared_from_this<StreamResults> {
   uint64_t RoomForReads();
   // Counts an open read against that room, until it ends.
   void CountReads(const std::vector<uint32_t>& indexes);
+  // Reports that reads wait for room. If no counted read ends soon, those wait for a dead
+  // partition. They then stop counting, and a message is sent, after which the handler gets
+  // OnSendIdle.
+  void AwaitRoom();
 
   void NoteStarted(uint32_t calls);
   // Sends a message as soon as so many calls of the stream have started.
@@ -52,11 +56,12 @@ class StreamResults : public std::enable_shared_from_this<StreamResults> {
   struct OpenCall {
     CallPointer call;
     Outlet* outlet = nullptr;  // the call owns it
-    bool is_counted_read = false;
+    uint64_t read_round = 0;   // 0 unless it is a read that has started
   };
 
   bool Deliver(kv::v1::CallResult result);
   uint64_t BacklogFor(uint32_t index);
+  void ReviewReads();
   CallPointer Close(std::map<uint32_t, OpenCall>::iterator open)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Queue(kv::v1::CallResult result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -70,12 +75,16 @@ class StreamResults : public std::enable_shared_from_this<StreamResults> {
   const std::shared_ptr<Call> stream_;
   const std::shared_ptr<flow::ByteBudget::Reader> reader_;
   const std::shared_ptr<KeyValueState> state_;
+  Executor& executor_;            // for timers
   const uint64_t windows_bytes_;  // of all streams together
 
   Mutex mutex_;
   std::map<uint32_t, OpenCall> open_ ABSL_GUARDED_BY(mutex_);
   std::vector<uint32_t> held_watches_ ABSL_GUARDED_BY(mutex_);  // until the backlog has gone
-  uint64_t reads_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t reads_ ABSL_GUARDED_BY(mutex_) = 0;                  // the open ones of this round
+  uint64_t read_round_ ABSL_GUARDED_BY(mutex_) = 1;
+  bool awaits_room_ ABSL_GUARDED_BY(mutex_) = false;
+  bool has_read_ended_ ABSL_GUARDED_BY(mutex_) = false;     // since it began to await room
   uint64_t read_bytes_ ABSL_GUARDED_BY(mutex_) = 64 << 10;  // that the next read may return
   uint32_t started_ ABSL_GUARDED_BY(mutex_) = 0;
   std::deque<uint32_t> reports_ ABSL_GUARDED_BY(mutex_);

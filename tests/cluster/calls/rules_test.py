@@ -11,7 +11,7 @@ from pathlib import Path
 
 from cluster import ROOT, Cluster, SharedCluster, await_true
 from gateway_process import Gateway
-from interfaces import INTERFACES, WAIT_S, KeyValue
+from interfaces import INTERFACES, WAIT_S, KeyValue, SharedCalls
 from secured import SecuredTest
 from stalling_link import behind_stalling_links
 
@@ -267,6 +267,21 @@ class OutageRules(GatewayRules):
             other = self.open(type(interface))
             self.assertEqual([other.store("light", alive, b"new") for _ in range(10)], ["ok"] * 10)
             for call in heavy:
+                call.leave()
+        self.await_no_work()
+
+    def test_the_reads_of_a_dead_partition_hold_no_other_read_of_their_stream(self):
+        interface = self.open(SharedCalls)
+        dead, alive = (self.key_at(interface, "heavy", node) for node in ("node-1", "node-0"))
+        light = self.key_at(interface, "light", "node-0")
+        self.store(interface, "heavy", alive, LARGE)
+        self.await_ok(lambda: interface.get("heavy", alive))
+        with self.outage():
+            # The first ones wait for at least 10 s.
+            stuck = [interface.get("heavy", dead) for _ in range(100)]
+            self.assertEqual(interface.get("light", light).result()[0], "ok")
+            self.assertFalse(all(call.is_answered() for call in stuck[:10]))
+            for call in stuck:
                 call.leave()
         self.await_no_work()
 

@@ -28,3 +28,13 @@ class LifetimesTest(unittest.TestCase):
             while near.get("k"):
                 read("k")
             self.assertFalse(read("k"))
+
+    def test_an_increment_misses_an_expired_value_of_any_kind(self) -> None:
+        cluster = self.enterContext(Cluster(nodes=1, replicas=1, partitions=1))
+        bucket = self.enterContext(ringleader.connect(cluster.coordinators, timeout=WAIT_S)).bucket("brief")
+        for value in ("5", "text"):
+            bucket.put("k", value, ttl=0.05)
+            until(lambda: not bucket.get("k"))
+            with self.assertRaises(ringleader.ConditionFailedError):
+                bucket.transaction().if_present("k").increment("k").commit()
+            self.assertEqual(bucket.increment("k"), 1)
