@@ -64,6 +64,30 @@ func TestAWriteThatWaitsForTheWindowHasNoUnknownOutcome(t *testing.T) {
 	equal(t, server.methods(), "Put")
 }
 
+func TestACallThatWasNeverSentKeepsItsTimeForAnotherServer(t *testing.T) {
+	t.Parallel()
+	e := newExchange(&channel{})
+	e.window.pending = windowMin
+	outcomes := make(chan report)
+	go func() {
+		outcome, _ := e.call(t.Context(), "Put", done, done, headers{}, terms{limit: patience, mayWait: true})
+		outcomes <- outcome
+	}()
+	var waited time.Duration
+	until(t, func() bool {
+		e.mutex.Lock()
+		defer e.mutex.Unlock()
+		if len(e.waiting) == 0 {
+			return false
+		}
+		e.movedAt = sinceStart()
+		waited = e.movedAt - e.waiting[0].queuedAt
+		e.endWaiting(errStreamEnded)
+		return true
+	})
+	equal(t, []report{<-outcomes}, report{isUnsent: true, excused: waited})
+}
+
 func TestTheWindowFollowsTheDelayOfTheReports(t *testing.T) {
 	w := newWindow()
 	w.limit = 4 * windowMin

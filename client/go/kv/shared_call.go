@@ -146,7 +146,11 @@ func (e *exchange) call(ctx context.Context, method string, request, response pr
 		}
 	}
 	outcome := report{isUnsent: call.stream == nil}
-	if terms.mayWait && !outcome.isUnsent {
+	if outcome.isUnsent {
+		e.mutex.Lock()
+		outcome.excused = call.timeoutFrom(min(e.movedAt, sinceStart())) - call.queuedAt
+		e.mutex.Unlock()
+	} else if terms.mayWait {
 		outcome.excused = call.sentAt - call.queuedAt
 	}
 	if call.err != nil {
