@@ -2,6 +2,7 @@ package kv
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"google.golang.org/grpc"
@@ -80,6 +81,10 @@ func (s *callStream) errorOfCalls(err error) error {
 	case isTooLargeForProxy(err) && s.sent > 1:
 		// The server may have got the earlier calls whole.
 		return status.Error(codes.Unavailable, "a proxy has cut the stream with HTTP status 413")
+	case s.started > 0 && err != io.EOF && status.Code(err) != codes.Unavailable:
+		// Once a call may have run, the stream's status is no answer to it.
+		return status.Errorf(codes.Unavailable, "the stream of calls has ended with %v: %s", status.Code(err),
+			status.Convert(err).Message())
 	}
 	return errorOfStream(err)
 }

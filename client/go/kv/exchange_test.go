@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"ringleader.invalid/ringleader.git/client/go/kv/kvpb"
 )
 
@@ -86,6 +87,15 @@ func TestACallThatWasNeverSentKeepsItsTimeForAnotherServer(t *testing.T) {
 		return true
 	})
 	equal(t, []report{<-outcomes}, report{isUnsent: true, excused: waited})
+}
+
+func TestTheStatusOfAStreamThatHasRunCallsIsNoAnswerToThem(t *testing.T) {
+	for _, code := range []codes.Code{codes.InvalidArgument, codes.PermissionDenied, codes.Internal} {
+		stream := &callStream{sent: 2, started: 1}
+		hasKinds(t, errorOf("server", stream.errorOfCalls(status.Error(code, "scripted"))), ErrUnavailable)
+	}
+	stream := &callStream{sent: 2}
+	hasKinds(t, errorOf("server", stream.errorOfCalls(status.Error(codes.PermissionDenied, "scripted"))), ErrAccessDenied)
 }
 
 func TestTheWindowFollowsTheDelayOfTheReports(t *testing.T) {
