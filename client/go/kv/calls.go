@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -105,11 +106,12 @@ func (c *Client) callWithin(ctx context.Context, method string, request, respons
 	}
 	deadline, left := time.Now().Add(timeout), timeout
 	sent := 0 // attempts
+	waitMax := time.Duration(math.MaxInt64)
 	for number := 1; ; number++ {
 		if write != nil {
 			write.Attempt = uint32(number)
 		}
-		outcome, err := c.sendOn(ctx, method, request, response, terms{attemptTimeout, left, sent == 0})
+		outcome, err := c.sendOn(ctx, method, request, response, terms{attemptTimeout, left, waitMax})
 		if err == nil || errors.Is(err, ErrConditionFailed) || errors.Is(err, ErrInvalid) && !errors.Is(err, errProxyLimit) {
 			return err
 		}
@@ -117,7 +119,11 @@ func (c *Client) callWithin(ctx context.Context, method string, request, respons
 		if !outcome.isUnsent {
 			sent++
 		}
-		deadline = deadline.Add(outcome.excused)
+		deadline, waitMax = deadline.Add(outcome.excused), waitMax-outcome.excused
+		if write != nil && !wasSent && sent > 0 {
+			// No later attempt may be sent after the cluster has forgotten the id.
+			waitMax = timeoutMax - timeout
+		}
 		if errors.Is(err, ErrUnavailable) {
 			sleep(ctx, min(c.servers.pause(number), time.Until(deadline)))
 			if left = time.Until(deadline); left > 0 && ctx.Err() == nil {

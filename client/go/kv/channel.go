@@ -34,9 +34,8 @@ func (h headers) addTo(ctx context.Context) context.Context {
 // terms limit an attempt. It ends when its server is unresponsive for `silence`, unless that is 0, and after `limit`.
 type terms struct {
 	silence, limit time.Duration
-	// The limit does not run while the call waits in a queue that moves. Only a call that no server has seen may wait so,
-	// because the cluster forgets the id of a write.
-	mayWait bool
+	// The limit does not run while the call waits in a queue that moves, up to this long.
+	waitMax time.Duration
 }
 
 // uploadTime is the further time of a large request. It leaves half of the limit for a retry.
@@ -47,7 +46,7 @@ func (t terms) uploadTime(bytes int) time.Duration {
 // report is what a caller must know of an attempt, besides its result.
 type report struct {
 	isUnsent bool
-	excused  time.Duration // see terms.mayWait
+	excused  time.Duration // see terms.waitMax
 }
 
 // receiver parses the next message of a stream into its argument.

@@ -71,7 +71,7 @@ func TestACallThatWasNeverSentKeepsItsTimeForAnotherServer(t *testing.T) {
 	e.window.pending = windowMin
 	outcomes := make(chan report)
 	go func() {
-		outcome, _ := e.call(t.Context(), "Put", done, done, headers{}, terms{limit: patience, mayWait: true})
+		outcome, _ := e.call(t.Context(), "Put", done, done, headers{}, terms{limit: patience, waitMax: patience})
 		outcomes <- outcome
 	}()
 	var waited time.Duration
@@ -87,6 +87,29 @@ func TestACallThatWasNeverSentKeepsItsTimeForAnotherServer(t *testing.T) {
 		return true
 	})
 	equal(t, []report{<-outcomes}, report{isUnsent: true, excused: waited})
+}
+
+func TestTheRetryOfAWriteWaitsOnlyWhileTheClusterKnowsItsId(t *testing.T) {
+	t.Parallel()
+	const timeout = 3 * time.Minute
+	server, bucket := connect(t, timeout, scripts{"Put": {{codes.ResourceExhausted}, {done}}})
+	server.startsNothing.Store(true)
+	// The first attempt leaves the window full, so the retry waits.
+	used := must(bucket.client.servers.take())
+	defer bucket.client.servers.giveBack(used)
+	go func() { _ = bucket.Put(t.Context(), "k", make([]byte, windowMin)) }()
+	var allowed time.Duration
+	until(t, func() bool {
+		used.calls.mutex.Lock()
+		defer used.calls.mutex.Unlock()
+		if len(used.calls.waiting) == 0 || used.calls.window.hasRoom() {
+			return false
+		}
+		retry := used.calls.waiting[0]
+		allowed = retry.timeoutFrom(retry.queuedAt+time.Hour) - retry.queuedAt
+		return true
+	})
+	equal(t, []time.Duration{allowed}, timeoutMax-timeout)
 }
 
 func TestTheStatusOfAStreamThatHasRunCallsIsNoAnswerToThem(t *testing.T) {

@@ -91,13 +91,10 @@ func (c *sharedCall) end(response []byte, err error) {
 
 // timeoutFrom returns the moment from which the client's timeout runs. `movedAt` is the last progress of the queue.
 func (c *sharedCall) timeoutFrom(movedAt time.Duration) time.Duration {
-	switch {
-	case !c.terms.mayWait:
-		return c.queuedAt
-	case c.stream != nil:
-		return c.sentAt
+	if c.stream != nil {
+		movedAt = c.sentAt
 	}
-	return max(c.queuedAt, movedAt)
+	return c.queuedAt + max(0, min(movedAt-c.queuedAt, c.terms.waitMax))
 }
 
 // dueAt returns the moment at which the attempt fails, unless something happens before. It is 0 for a watch.
@@ -146,13 +143,13 @@ func (e *exchange) call(ctx context.Context, method string, request, response pr
 		}
 	}
 	outcome := report{isUnsent: call.stream == nil}
+	movedAt := call.sentAt
 	if outcome.isUnsent {
 		e.mutex.Lock()
-		outcome.excused = call.timeoutFrom(min(e.movedAt, sinceStart())) - call.queuedAt
+		movedAt = min(e.movedAt, sinceStart())
 		e.mutex.Unlock()
-	} else if terms.mayWait {
-		outcome.excused = call.sentAt - call.queuedAt
 	}
+	outcome.excused = call.timeoutFrom(movedAt) - call.queuedAt
 	if call.err != nil {
 		return outcome, call.err
 	}
