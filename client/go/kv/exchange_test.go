@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"ringleader.invalid/ringleader.git/client/go/kv/kvpb"
 )
 
@@ -62,6 +63,62 @@ func TestAWriteThatWaitsForTheWindowHasNoUnknownOutcome(t *testing.T) {
 	defer cancel()
 	hasKinds(t, bucket.Put(ctx, "k", nil), ErrUnavailable, context.DeadlineExceeded)
 	equal(t, server.methods(), "Put")
+}
+
+func TestACallThatWasNeverSentKeepsItsTimeForAnotherServer(t *testing.T) {
+	t.Parallel()
+	e := newExchange(&channel{})
+	e.window.pending = windowMin
+	outcomes := make(chan report)
+	go func() {
+		outcome, _ := e.call(t.Context(), "Put", done, done, headers{}, terms{limit: patience, waitMax: patience})
+		outcomes <- outcome
+	}()
+	var waited time.Duration
+	until(t, func() bool {
+		e.mutex.Lock()
+		defer e.mutex.Unlock()
+		if len(e.waiting) == 0 {
+			return false
+		}
+		e.movedAt = sinceStart()
+		waited = e.movedAt - e.waiting[0].queuedAt
+		e.endWaiting(errStreamEnded)
+		return true
+	})
+	equal(t, []report{<-outcomes}, report{isUnsent: true, excused: waited})
+}
+
+func TestTheRetryOfAWriteWaitsOnlyWhileTheClusterKnowsItsId(t *testing.T) {
+	t.Parallel()
+	const timeout = 3 * time.Minute
+	server, bucket := connect(t, timeout, scripts{"Put": {{codes.ResourceExhausted}, {done}}})
+	server.startsNothing.Store(true)
+	// The first attempt leaves the window full, so the retry waits.
+	used := must(bucket.client.servers.take())
+	defer bucket.client.servers.giveBack(used)
+	go func() { _ = bucket.Put(t.Context(), "k", make([]byte, windowMin)) }()
+	var allowed time.Duration
+	until(t, func() bool {
+		used.calls.mutex.Lock()
+		defer used.calls.mutex.Unlock()
+		if len(used.calls.waiting) == 0 || used.calls.window.hasRoom() {
+			return false
+		}
+		retry := used.calls.waiting[0]
+		allowed = retry.timeoutFrom(retry.queuedAt+time.Hour) - retry.queuedAt
+		return true
+	})
+	equal(t, []time.Duration{allowed}, timeoutMax-timeout)
+}
+
+func TestTheStatusOfAStreamThatHasRunCallsIsNoAnswerToThem(t *testing.T) {
+	for _, code := range []codes.Code{codes.InvalidArgument, codes.PermissionDenied, codes.Internal} {
+		stream := &callStream{sent: 2, started: 1}
+		hasKinds(t, errorOf("server", stream.errorOfCalls(status.Error(code, "scripted"))), ErrUnavailable)
+	}
+	stream := &callStream{sent: 2}
+	hasKinds(t, errorOf("server", stream.errorOfCalls(status.Error(codes.PermissionDenied, "scripted"))), ErrAccessDenied)
 }
 
 func TestTheWindowFollowsTheDelayOfTheReports(t *testing.T) {
