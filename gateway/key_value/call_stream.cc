@@ -13,6 +13,9 @@ constexpr int kMessageCallsMax = 256;
 constexpr size_t kCallsMessageBytesMax = kKeyValueRequestBytesMax + (1 << 20);
 // A batch may exceed its flow's window, and so must be a small part of it.
 constexpr size_t kBatchCallsMax = 64;
+// One worker makes larger frames for the nodes, and frees what it has allocated. A stream with more
+// open calls than this uses the other workers too.
+constexpr size_t kOneWorkerCallsMax = 512;
 // The numbers of the calls must not wrap around.
 constexpr uint32_t kStreamCallsMax = uint32_t{1} << 31;
 // A client that keeps to its window stays below this.
@@ -27,6 +30,7 @@ uint64_t HeldBytesOf(const ServedCall::Batch& batch) {
 
 CallStream::CallStream(KeyValueService& service, const IncomingCall& incoming)
     : service_(service),
+      home_(service.NextShard(kBatchCallsMax)),
       stream_(incoming.call),
       guard_(access::CallGuard::For(service.parts().authorizer, incoming)),
       timeout_(incoming.timeout),
@@ -55,7 +59,8 @@ absl::Status CallStream::Take(const std::string& message) {
   if (!has_few_fields || std::max(request.calls_size(), request.cancel_size()) > kMessageCallsMax)
     return absl::InvalidArgumentError("a message takes up to 256 calls and 256 cancellations");
 
-  KeyValueShard& shard = service_.NextShard(static_cast<size_t>(request.calls_size()));
+  KeyValueShard& shard =
+      results_->open_calls() < kOneWorkerCallsMax ? home_ : service_.NextShard(kBatchCallsMax);
   const size_t reads_max = std::clamp<size_t>(results_->RoomForReads() / 4, 1, kBatchCallsMax);
   std::vector<Group> groups;
   for (const kv::v1::SharedCall& call : request.calls()) {

@@ -44,6 +44,7 @@ class CallStream final : public CallHandler {
   void StartHeldReads();
 
   KeyValueService& service_;
+  KeyValueShard& home_;
   const std::shared_ptr<Call> stream_;
   const std::shared_ptr<access::CallGuard> guard_;
   const Duration timeout_;    // of the whole stream; zero: none

@@ -117,6 +117,11 @@ void StreamResults::Cancel(uint32_t index) {
   canceled->NoteEnd();
 }
 
+size_t StreamResults::open_calls() {
+  MutexLock lock(mutex_);
+  return open_.size();
+}
+
 uint64_t StreamResults::RoomForReads() {
   MutexLock lock(mutex_);
   const uint64_t bytes = unread_bytes_ + reads_ * read_bytes_;

@@ -33,6 +33,7 @@ class StreamResults : public std::enable_shared_from_this<StreamResults> {
   void Refuse(uint32_t index, const absl::Status& status);
   void Cancel(uint32_t index);
 
+  size_t open_calls();
   // Returns how many further reads may run, by the size of the recent results and the unread ones.
   uint64_t RoomForReads();
   // Counts an open read against that room, until it ends.
