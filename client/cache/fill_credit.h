@@ -18,8 +18,8 @@ namespace ringleader::client {
 
 class FillCredit {
  public:
-  // The first credit pays for one fill for each KiB of the cache, so a small working set is cached
-  // after one read of each key.
+  // The first credit pays for a small working set, which is thus cached after one read of each key.
+  // A fill costs about twice as much as another miss.
   explicit FillCredit(uint64_t cache_bytes)
       : credit_max_(kTryCost * static_cast<int64_t>(std::min(cache_bytes >> 10, kFreeTriesMax))) {
     for (std::atomic<int64_t>& credit : credits_) credit = credit_max_;
@@ -41,7 +41,7 @@ class FillCredit {
 
  private:
   static constexpr int64_t kTryCost = 2;
-  static constexpr uint64_t kFreeTriesMax = 16 << 10;
+  static constexpr uint64_t kFreeTriesMax = 2 << 10;
   static constexpr uint64_t kSampledOneIn = 64;
   static constexpr uint64_t kGoldenRatio = 0x9E3779B97F4A7C15;  // its fraction, times 2^64
 

@@ -15,7 +15,7 @@ namespace ringleader::key_value {
 namespace {
 
 constexpr uint32_t kBatchChangesMax = 1000;
-constexpr int kBusyShardsMax = 4;
+constexpr int kBusyShardsMax = 8;
 constexpr uint32_t kFeedPageBytes = 512 << 10;
 // A feed reports a dead partition before the packages take its server for dead.
 constexpr uint32_t kFeedReadTimeoutMs = 3000;
@@ -361,6 +361,7 @@ absl::StatusOr<ChangeFollower::Changes> ChangeFollower::TakeChanges(
       client::StepAfter(client::ShardPosition::Of(shard.at), response, split).state;
   const uint64_t end = shard.page.has_value() ? SequenceAfterPage(*shard.page) : UINT64_MAX;
   Changes changes;
+  changes.reserve(static_cast<size_t>(response.changes().records_size()));
   for (const data::v1::ChangeRecord& record : response.changes().records()) {
     if (record.sequence() >= end && !MUTANT("feed-passes-page")) break;
     ASSIGN_OR_RETURN(std::optional<BucketChange> change, ChangeOfRecord(record, runtime_.clock()));
