@@ -180,7 +180,8 @@ class DynamoDb(Interface):
 class Console(DynamoDb):
     """A write needs the version of an existing item."""
 
-    exempt = {**DynamoDb.exempt, "batches": "The console and the stream of calls in `kv.proto` read one item in each call."}
+    exempt = {**DynamoDb.exempt,
+              "batches": "The console and the stream of calls in `kv.proto` read one item in each call."}
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
