@@ -135,9 +135,10 @@ RPCS: dict[str, tuple[str, str] | None] = {
             "BatchGet": f'{BUCKET} keys: "a"',
             "Update": f'{BUCKET_KEY} value: "v"',
             "Keep": f"{BUCKET_KEY} owner: 1",
-            **dict.fromkeys(("Calls", "Exchange"), r'calls { method: "Get" request: "\n\x04toys\x12\x01a" }'),
         }.items()
     },
+    **dict.fromkeys(("kv.v1.KeyValue/Calls", "kv.v1.KeyValue/Exchange"),
+                    ("kv.v1.CallsRequest", r'calls { method: "Get" request: "\n\x04toys\x12\x01a" }')),
 }
 NEEDS_NO_PERMISSION = {"coordinator.v1.Cluster/Watch", "access.v1.Access/Ticket"}
 FOR_NODES = {

@@ -3,8 +3,8 @@
 Four workers run beside each process of clients, and share its faults. One uses the C++ library with stepping clocks.
 The others use the packages of Python, Go and JavaScript with the cache, through the gateways in the coordinators. All
 use the same lock and keys. The faults aim at the lock's holder. A worker that is killed while it waits stays in the
-lock's queue. The packages' workers also update a sum and follow its feed (nemesis_services.py). In all
-processes but the first, they call through a balancer that cuts their connections.
+lock's queue. The packages' workers also update a sum and follow its feed (nemesis_services.py). With
+--sdks, those of the last process call through a balancer that cuts their connections.
 """
 
 import collections
@@ -46,7 +46,7 @@ def prepare_workers() -> dict[str, list[str]]:
 class KeyValueLoad:
     """Runs from its construction until the cluster ends."""
 
-    def __init__(self, cluster: NetworkCluster) -> None:
+    def __init__(self, cluster: NetworkCluster, has_balancer: bool) -> None:
         self.cluster = cluster
         self.files: list[Path] = []  # by the id of the worker
         self.languages: list[str] = []  # likewise
@@ -56,7 +56,7 @@ class KeyValueLoad:
         (writer := threading.Thread(target=self.keep_offset, daemon=True)).start()
         cluster.beneath.callback(writer.join)
         cluster.beneath.callback(self.has_ended.set)
-        self.cuts, self.balanced = Path(cluster.directory, "balancer.cuts"), list(CLIENT_PROCESSES)[1:]
+        self.cuts, self.balanced = Path(cluster.directory, "balancer.cuts"), CLIENT_PROCESSES[-1:] * has_balancer
         for name in self.balanced:
             with self.cuts.open("a") as cuts:
                 cluster.beneath.enter_context(subprocess.Popen(
@@ -161,9 +161,10 @@ class KeyValueLoad:
             await_true(HEAL_SECONDS, lambda: not self.services_violation(), self.services_violation, every=1)
         except AssertionError as error:
             return [f"key-value: {error}"]
-        cuts = self.cuts.read_text().count("cut")
-        print(f"key-value: the balancers have cut {cuts} connections", flush=True)
-        failures = [] if cuts else ["key-value: no balancer has cut a connection"]
+        failures = []
+        if self.balanced:
+            print(f"key-value: the balancer has cut {(cuts := self.cuts.read_text().count('cut'))} connections")
+            failures += [] if cuts else ["key-value: the balancer has cut no connection"]
         for language in prepare_workers():
             counts = self.counts(language)
             print(f"key-value in {language}: {counts['a']} locks acquired, {counts['l']} lost, "
